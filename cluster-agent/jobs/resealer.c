@@ -15,7 +15,7 @@
 #include "store/connectors/keys.h"
 #include "store/connectors/secrets.h"
 #include "store/connectors/settings.h"
-#include "store/maintenance/switch_status.h"
+#include "store/process/switch_status.h"
 #include "store/process/background_job.h"
 #include "store/process/store.h"
 #include "store/process/transaction.h"

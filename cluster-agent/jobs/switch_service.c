@@ -23,7 +23,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/logging/log.h"
 #include "lib/spawn.h"
-#include "store/maintenance/switch_status.h"
+#include "store/process/switch_status.h"
 #include "store/process/background_job.h"
 #include "store/process/role.h"
 #include "store/process/store.h"

@@ -10,6 +10,7 @@
 #include "lib/alloc.h"
 #include "lib/files/files.h"
 #include "lib/files/key_file.h"
+#include "lib/files/owner.h"
 
 /* ENODATA: it is incomplete. */
 static int
@@ -29,8 +30,8 @@ static int
 write_key(const char *path, bool replaces)
 {
 	char *draft = xasprintf("%s.%d", path, (int)gettid());
-	const int fd = open(
-	    draft, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	const int fd = file_owner_open(
+	    draft, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, 0600);
 	uint8_t bytes[KEY_FILE_LENGTH / 2];
 	char key[KEY_FILE_LENGTH];
 	int error = 0;

@@ -19,6 +19,8 @@
 #define DIGITS  "0123456789"
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
+static const char *advised_command = "migrate";
+
 static const char *const schemes[] = {"esdb", "kurrentdb", "kurrent", "kdb"};
 
 /* Options that are for applications; a pasted string may have them. */
@@ -335,6 +337,12 @@ print_url(struct buf *b, const struct ctl_address *a)
 }
 
 void
+ctl_address_advise_for(const char *command)
+{
+	advised_command = command;
+}
+
+void
 ctl_address_advise(const struct ctl_address *a, const char *fmt, ...)
 {
 	struct buf typed = {0};
@@ -347,7 +355,7 @@ ctl_address_advise(const struct ctl_address *a, const char *fmt, ...)
 	va_end(ap);
 	ctl_text_complain(why);
 	(a->url == NULL ? print_connection : print_url)(&typed, a);
-	fputs("  rillctl migrate ", stderr);
+	fprintf(stderr, "  rillctl %s ", advised_command);
 	if (!buf_failed(&typed))
 		ctl_text_print(stderr, buf_slice(&typed));
 	fputc('\n', stderr);

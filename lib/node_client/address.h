@@ -49,4 +49,7 @@ void ctl_address_add(struct ctl_address *, const char *node);
 void ctl_address_advise(const struct ctl_address *, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* The words before the address in such advice, if not "migrate".  Borrowed. */
+void ctl_address_advise_for(const char *command);
+
 #endif

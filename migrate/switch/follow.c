@@ -159,19 +159,13 @@ static enum err
 adopt_checkpoint(struct txn *tx, void *checkpoint)
 {
 	const struct migrate_checkpoint *c = checkpoint;
-	struct move_mark mark;
 	struct move move;
 	enum err e = tbl_move_get(tx, &move);
 
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
-	guid_from_name(&mark.source, slice_str(move.source));
-	if ((e = tbl_move_get_mark(tx, &mark)) != ERR_OK)
-		return e;
-	guid_from_name(&mark.source, slice_str(c->stream));
 	snprintf(move.source, sizeof(move.source), "%s", c->stream);
-	e = tbl_move_put_mark(tx, &mark);
-	return e == ERR_OK ? tbl_move_put(tx, &move) : e;
+	return tbl_move_put(tx, &move);
 }
 
 static void

@@ -16,7 +16,7 @@
 #include "migrate/switch/login.h"
 #include "store/connectors/secrets.h"
 #include "store/connectors/settings.h"
-#include "store/maintenance/switch_status.h"
+#include "store/process/switch_status.h"
 
 /* The three of them fit a document, even the key, which is encoded twice. */
 #define MAX_AUTHORITIES_BYTES (24 << 10)

@@ -20,7 +20,7 @@
 #include "lib/node_client/address.h"
 #include "lib/slice.h"
 #include "store/bdb/tables/switchover.h"
-#include "store/maintenance/switch_status.h"
+#include "store/process/switch_status.h"
 
 struct conf;
 struct store;

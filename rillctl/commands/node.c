@@ -27,7 +27,7 @@
 #include "store/bdb/regions.h"
 #include "store/bdb/tables/counters.h"
 #include "store/maintenance/scavenge.h"
-#include "store/maintenance/switch_status.h"
+#include "store/process/switch_status.h"
 #include "store/process/custody.h"
 #include "store/process/ipc/control.h"
 #include "store/process/store.h"

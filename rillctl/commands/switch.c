@@ -149,8 +149,13 @@ ctl_switch(const struct ctl_args *args)
 		ctl_audit_is_wanted(args) ? ctl_audit_user() : slice_str("")};
 	const struct action *action = find_action(args->action);
 	struct switch_session s = {.options = &options};
+	static char command[20];
 	int status;
 
+	if (action != NULL && action->loads_peer) {
+		snprintf(command, sizeof(command), "switch %s", action->name);
+		ctl_address_advise_for(command);
+	}
 	/* First, since a password may stand there for others to see. */
 	if (!read_peer(&s, args))
 		status = EX_DATAERR;

@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "lib/clock.h"
-#include "store/maintenance/switch_status.h"
+#include "store/process/switch_status.h"
 #include "store/problems/checks.h"
 #include "store/problems/problems.h"
 #include "store/process/transaction.h"

@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import shutil
 import signal
 import uuid
 from collections.abc import Iterator
@@ -21,6 +22,7 @@ from secure_node import SecureNode
 from switching import SECONDS, NewNode, await_event
 
 REFUSED, UNAVAILABLE, NOT_YET, DENIED = 65, 69, 75, 77
+NOBODY = 65534
 
 
 def log_of(server: LaunchedNode, prefix: str = "") -> list:
@@ -110,7 +112,7 @@ def test_a_service_that_is_killed_is_started_again(pair) -> None:
 
 def test_following_again_changes_the_address_only_if_that_works(pair) -> None:
     old, new = pair
-    new.switch("follow", old.url.replace("changeit", "mistyped"), status=DENIED)
+    assert "rillctl switch follow 'esdb" in new.switch("follow", old.url.replace("changeit", "wrong"), status=DENIED)
     assert "own address" in new.switch("follow", new.url, status=REFUSED)
     passes_on(old, new)
     new.switch("follow", old.url.replace("127.0.0.1", "localhost"))
@@ -199,6 +201,26 @@ def test_it_begins_with_the_folder_and_goes_on_from_the_server(old: OldServer, n
     new.await_status(lambda status: status["isWell"] and status["compared"] == 1)
 
 
+def test_a_difference_shows_in_the_status_the_metrics_and_the_problems(old: OldServer, new: NewNode, tmp_path) -> None:
+    old.client.append("order-1", event(b'"first"'), *(event() for _ in range(5)))
+    folder = copy_log(old, tmp_path / "db")
+    folder.redact(next(each for each in folder.events if each.stream == "order-1"))
+    with folder.running():
+        new.switch("follow", old.url, "--folder", str(folder.path))
+    assert not new.await_status(lambda status: status["differences"] == 1)["isWell"]
+    assert "--dry-run" in new.switch("status", status=REFUSED)
+    assert metrics(new)["switch_differences"] == 1
+    assert problems(new)["switch_differs"]["cause"] == "1 stream differs."
+
+
+def test_the_files_that_root_creates_belong_to_the_stores_owner(pair, new: NewNode) -> None:
+    owner, store = NOBODY if os.geteuid() == 0 else os.geteuid(), new.data / "rill"
+    for path in (store, *store.glob("*.db")):
+        os.chown(path, owner, -1)
+    new.switch("follow", pair[0].url)
+    assert {(store / name).stat().st_uid for name in ("connector.key", "switch.lock")} == {owner}
+
+
 def test_it_needs_no_certificates_file_and_survives_a_new_key(new: NewNode, tmp_path: pathlib.Path) -> None:
     authority = Authority(tmp_path)
     user, key = authority.user("admin"), tmp_path / "new.key"
@@ -219,3 +241,26 @@ def test_it_needs_no_certificates_file_and_survives_a_new_key(new: NewNode, tmp_
         new.start()
         assert old.append("order-1", {}).status == 201
         await_event(new, "order-1")
+
+
+def test_a_restored_store_mirrors_only_when_a_person_says_so(old: OldServer, new: NewNode, tmp_path) -> None:
+    new.client.append("order-1", event())
+    new.switch("mirror", old.url)
+    await_event(old, "order-1")
+    assert rillctl(new.config, "backup", tmp_path / "backup")[0] == 0
+    new.stop()
+    for name, options in (("copy", ["--copy"]), ("restored", [])):
+        (tmp_path / name).mkdir()
+        status, said = rillctl(new.config, "restore", tmp_path / "backup", "--to", tmp_path / name / "rill", *options)
+        assert status == 0, said
+        shutil.copy(new.data / "rill/connector.key", tmp_path / name / "rill")
+    with started(NewNode(tmp_path / "copy")) as copy:
+        copy.client.append("order-2", event())
+        copy.await_status(lambda status: "is a copy" in status["reason"])
+        assert "is a copy" in copy.switch("mirror", status=REFUSED)
+    with started(NewNode(tmp_path / "restored")) as restored:
+        restored.client.append("order-1", event())
+        restored.await_status(lambda status: "was restored" in status["reason"])
+        assert len(places(old)) == 1
+        restored.switch("mirror")
+        await_event(old, "order-1", 1)

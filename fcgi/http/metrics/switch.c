@@ -4,7 +4,7 @@
 
 #include "fcgi/http/metrics/switch.h"
 #include "lib/prometheus.h"
-#include "store/maintenance/switch_status.h"
+#include "store/process/switch_status.h"
 #include "store/process/transaction.h"
 
 static void

@@ -9,7 +9,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/stats/statistics.h"
-#include "store/maintenance/switch_status.h"
+#include "store/process/switch_status.h"
 #include "store/process/transaction.h"
 
 /* A reason may name streams. */

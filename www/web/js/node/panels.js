@@ -181,7 +181,7 @@ export function streamsPanel() {
   } };
 }
 
-/** By the names of store/maintenance/switch_status.h. */
+/** By the names of store/process/switch_status.h. */
 const PHASES = {
   following: "Following",
   mirroring: "Mirroring to",
@@ -207,7 +207,7 @@ function switchFigures({ state, reported, lagEvents, lagSeconds, differences, co
 function describeSwitch(status) {
   const { phase, peer, acceptsWrites, isWell, advice, state, reason } = status;
   if (phase === "none") return null;
-  return h("section", { class: "card switch", "aria-label": "Switch" },
+  return h("section", { class: "card switchover", "aria-label": "Switch" },
     h("div", { class: "title small" }, h("h2", null, `${PHASES[phase]} ${peer ?? "another server"}`),
       state === undefined ? null : h("span", { class: isWell ? "tag" : "tag warn" }, SWITCH_STATES[state])),
     state === undefined ? null : switchFigures(status),

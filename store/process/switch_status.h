@@ -5,8 +5,8 @@
  * store/bdb/tables/switchover.h, so every member can show it, and a stop is
  * remembered.
  */
-#ifndef STORE_MAINTENANCE_SWITCH_STATUS_H
-#define STORE_MAINTENANCE_SWITCH_STATUS_H
+#ifndef STORE_PROCESS_SWITCH_STATUS_H
+#define STORE_PROCESS_SWITCH_STATUS_H
 
 #include <stdbool.h>
 #include <stdint.h>

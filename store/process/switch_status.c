@@ -5,7 +5,7 @@
 #include "lib/clock.h"
 #include "lib/json/object.h"
 #include "store/audit/record.h"
-#include "store/maintenance/switch_status.h"
+#include "store/process/switch_status.h"
 
 #define DOCUMENT  "status"
 #define BEHIND_MS 60000
