@@ -371,6 +371,7 @@ fetch_indexes(struct migration *m)
 
 	m->indexes = (struct rill_indexes){.folder = m->options->conf->data,
 	    .from = offset,
+	    .is_brief = m->options->is_repeat,
 	    .sink = {.context = &m->context,
 		.selection = &m->selection,
 		.timeout_ms = m->options->follow ? -1 : REMOTE_TIMEOUT_MS,
@@ -610,7 +611,8 @@ copy_all(struct migration *m, bool follows)
 	if (e == ERR_OK && m->context.store != NULL && !m->is_interrupted &&
 	    !m->options->is_repeat)
 		e = copy_emptied(m);
-	if (e == ERR_OK && copies_indexes(m) && !m->is_interrupted)
+	if (e == ERR_OK && copies_indexes(m) && !m->is_interrupted &&
+	    (!m->options->is_repeat || m->indexes.is_stale))
 		e = catch_up_indexes(m);
 	if (m->indexes.is_old && m->counts.written > 0)
 		puts("A Rill before 0.4 does not list the $et- and $bc- "

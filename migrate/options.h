@@ -21,7 +21,9 @@ struct migrate_options {
 	/* Only rillctl switch sets these. */
 	bool events_only; /* it leaves groups, projections and connectors */
 	bool quiet;       /* it prints warnings and errors, but no summary */
-	bool is_repeat; /* a run has just ended, and others wait for this one */
+	/* A run has just ended: leave out passes over all streams or indexes.
+	 */
+	bool is_repeat;
 	/* NULL, or see migrate/standing.h.  The page may be NULL. */
 	enum err (*on_page)(
 	    void *arg, const struct migration *, const struct event_page *);

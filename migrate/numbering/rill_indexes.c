@@ -191,7 +191,8 @@ download_blocks(struct rill_indexes *x)
 			e = parse_lines(&d);
 		else if (!x->is_old)
 			ctl_http_complain(&call);
-	} while (e == ERR_OK && d.cursor.n > 0);
+	} while (e == ERR_OK && d.cursor.n > 0 &&
+		 !(x->is_brief && x->spool != NULL));
 	buf_fini(&d.lines);
 	buf_fini(&d.cursor);
 	buf_fini(&d.block.names);
@@ -213,8 +214,9 @@ rill_indexes_fetch(struct rill_indexes *x)
 		return fail_spool(x);
 	if ((e = download_blocks(x)) != ERR_OK)
 		rill_indexes_fini(x);
-	x->from = x->header.end;
-	x->is_stale = true;
+	if (!x->is_brief)
+		x->from = x->header.end;
+	x->is_stale = !x->is_brief || x->header.end > x->header.events_end;
 	return e;
 }
 

@@ -24,6 +24,7 @@ struct rill_indexes {
 	struct index_sink sink;
 	const char *folder;
 	uint64_t from; /* entries below this position are known to be right */
+	bool is_brief; /* fetch only the header, and count from the start */
 
 	struct numbering_header header;
 	bool is_old;     /* the source cannot export its indexes */

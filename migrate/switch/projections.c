@@ -22,7 +22,7 @@ static const char *const sentences[] = {
     [FATE_STOPPED] = "stays stopped, as on the old server",
     [FATE_LOST] = "stays disabled, since its checkpoint cannot be used here; "
 		  "once enabled, it may repeat or miss output",
-    [FATE_ABSENT] = "of the old server has not been copied",
+    [FATE_ABSENT] = "is not here: it is yet to be copied, or cannot run here",
 };
 
 struct visit {

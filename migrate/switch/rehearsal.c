@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
@@ -24,6 +25,9 @@
 #include "migrate/switch/session.h"
 #include "store/process/ipc/sidecar.h"
 #include "store/process/transaction.h"
+
+#define SIDECAR_START_MS 20000
+#define LOOK_AGAIN_MS    50
 
 /* What the steps cost, in requests to the old server and in commits here. */
 #define REQUESTS_TO_SETTLE 30
@@ -94,17 +98,33 @@ check_copy(struct rehearsal *r)
 		    r->groups.refused, r->groups.refused == 1 ? "" : "s");
 }
 
+/* One that is starting has a file already. */
+static bool
+await_sidecar(const char *data, const char *socket)
+{
+	const int64_t deadline = clock_mono_ms() + SIDECAR_START_MS;
+	char *path = xasprintf("%s/%s", data, socket);
+	bool is_running;
+
+	while (!(is_running = sidecar_is_running(data, socket)) &&
+	       access(path, F_OK) == 0 && clock_mono_ms() < deadline &&
+	       ctl_progress_sleep(LOOK_AGAIN_MS))
+		continue;
+	free(path);
+	return is_running;
+}
+
 static void
 check_sidecars(struct rehearsal *r)
 {
 	const char *data = r->options->conf->data;
 
 	if (r->projections.running > 0 &&
-	    !sidecar_is_running(data, DATA_PROJECTOR_SOCKET))
+	    !await_sidecar(data, DATA_PROJECTOR_SOCKET))
 		object(r, "rill-projector does not run on this node, so "
 			  "projections would stand still; start it");
 	if (r->connectors.started > 0 &&
-	    !sidecar_is_running(data, DATA_CONNECTOR_SOCKET))
+	    !await_sidecar(data, DATA_CONNECTOR_SOCKET))
 		object(r, "rill-connector does not run on this node, so "
 			  "connectors would deliver nothing; start it");
 }

@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import json
+import os
 import signal
 import threading
 from collections.abc import Callable, Iterator
@@ -12,12 +13,14 @@ import pytest
 
 import kurrentdb_proxy
 import projection_calls
-from calls import event, events_of
-from connectors import Connector, receiver  # noqa: F401
+from calls import STREAMS, event, events_of
+from connectors import Connector, receiver
 from group_calls import GROUPS, numbers
 from node import wait_until
 from old_server import LaunchedNode, OldServer
 from switching import SECONDS, NewNode, await_event
+
+__all__ = ["receiver"]
 
 DATAERR, TEMPFAIL = 65, 75
 CONNECTORS = "/eventstore.connectors.v1.Connectors"
@@ -102,6 +105,7 @@ def test_one_command_brings_events_and_groups_and_opens(old, new):
         assert numbers(consumer.take(3)) == [3, 4, 5]
         new.client.empty_parked("ReplayParked", "order-1")
         assert numbers(consumer.take()) == [1]
+    await_event(old, "order-1", 5)
     assert "Already switched" in new.switch("over")
     assert "Already switched" in new.switch("over", old.url)
 
@@ -189,6 +193,41 @@ def test_projections_resume_here_without_repeating_or_missing(old, start_server)
     assert read(new, "rests.out") == [0, 1, 2]
 
 
+def test_a_repeat_completes_a_switch_that_died_at_the_opening(old, start_server):
+    """The command dies of the first line that it prints after the groups' summary."""
+    new = start_server(NewNode, "--run-projections=All")
+    write_kurrentdbs_projections(old)
+    old.client.create("order-1")
+    usual, said = old.proxy.handlers[STREAMS + "Read"], bytearray()
+
+    def hang_up(call):
+        with contextlib.suppress(BlockingIOError, ValueError):
+            said.extend(os.read(command.stdout.fileno(), 65536))
+        if b"groups compared" in said:
+            command.stdout.close()
+        return usual(call)
+
+    with new.begin("over", old.url, "--no-way-back") as command:
+        os.set_blocking(command.stdout.fileno(), False)
+        old.proxy.handlers[STREAMS + "Read"] = hang_up
+        assert command.wait(SECONDS) == -signal.SIGPIPE, said
+    old.stop()
+    write(new, "order-1", 4)
+    assert 'projection "runs" runs here' in new.switch("over")
+    await_event(new, "runs.out", 4)
+
+
+def test_a_rills_indexes_keep_their_numbers_up_to_the_last_event(start_server):
+    old, new = start_server(LaunchedNode), start_server(NewNode)
+    with new.begin("over", old.url, "--no-way-back") as command:
+        with writing(old, "order-1"):
+            next(line for line in command.stdout if line.startswith("Ready"))
+            write(old, "order-2", 0, 1)
+        assert command.wait(SECONDS) == 0, command.stdout.read()
+    assert events_of(new.client.read("$ce-order")) == events_of(old.client.read("$ce-order"))
+    assert positions(new, "order-2") == positions(old, "order-2")
+
+
 def test_projections_need_the_projector(old, start_server):
     new = start_server(NewNode, "--no-projector")
     write_kurrentdbs_projections(old)
@@ -212,7 +251,7 @@ def test_a_rills_projections_go_on_running_on_both(start_server, tmp_path, kind)
     assert projection_calls.statistics(old.client, name="runs")[0].status.startswith(b"Running")
 
 
-def test_a_connector_runs_on_one_side_at_a_time(start_server, receiver, monkeypatch):  # noqa: F811
+def test_a_connector_runs_on_one_side_at_a_time(start_server, receiver, monkeypatch):
     monkeypatch.setattr(kurrentdb_proxy, "PATHS", kurrentdb_proxy.PATHS | {
         CONNECTORS + call for call in ("QueryService/List", "CommandService/Stop", "CommandService/Start")})
     old, new = start_server(OldServer), start_server(NewNode)
@@ -241,7 +280,7 @@ def test_a_connector_runs_on_one_side_at_a_time(start_server, receiver, monkeypa
     assert there.status["state"] == "CONNECTOR_STATE_STOPPED"
 
 
-def test_a_rills_connector_comes_with_its_position(start_server, receiver):  # noqa: F811
+def test_a_rills_connector_comes_with_its_position(start_server, receiver):
     old, new = start_server(LaunchedNode), start_server(NewNode)
     there = Connector(old, "hook").create(receiver.settings).start()
     write(old, "hook-1", 0)
