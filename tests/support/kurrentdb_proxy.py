@@ -10,6 +10,7 @@ It imitates this:
 - A null in a known field voids metadata and $settings, and $categoryAcl has no effect.
 - Accounts have `hash` and `salt`, which a sign-in never replaces.  Without them nobody signs in.
   A change that was appended waits for its notification.
+- $persistentSubscriptionConfig lists the groups, with their starts and filters.
 - An index can have a link twice: see OldServer.repeat_link().
 - With `disguise.has_links_in_all`, an unfiltered read of $all has the links of $ce- streams.
 
@@ -53,6 +54,7 @@ PATHS = {f"/event_store.client.{service}/{method}"
 AS_SERVER = [("es-trustedauth", "admin; $admins")]
 RILLS_OWN = (b"$case-sensitive", b"$erasures")
 NOTIFICATIONS = b"$users-password-notifications"
+GROUP_LIST = "$persistentSubscriptionConfig"
 Code = grpc.StatusCode
 
 
@@ -62,6 +64,20 @@ class Refusal(Exception):
 
 def is_hidden(stream: bytes) -> bool:
     return stream.endswith(REPEATED) or stream.removeprefix(b"$$").startswith(RILLS_OWN)
+
+
+def describe_group(options) -> dict:
+    is_on_all = options.HasField("all")
+    feed = options.all if is_on_all else options.stream
+    start = -1 if feed.HasField("end") else feed.position.commit if is_on_all else feed.number
+    entry = {"stream": "$all" if is_on_all else feed.stream.name.decode(), "group": options.group.decode(),
+             "startPosition": f"C:{start}/P:{start}" if is_on_all else str(start)}
+    if subject := options.all.filter.WhichOneof("subject"):
+        wanted = getattr(feed.filter, subject)
+        entry["filter"] = {"context": {"stream": "streamid", "type": "eventtype"}[subject],
+                           "type": "regex" if wanted.regex else "prefix",
+                           "data": (wanted.regex or b",".join(wanted.prefixes)).decode()}
+    return entry
 
 
 class Call:
@@ -99,7 +115,7 @@ class Proxy(grpc.GenericRpcHandler):
         self.is_flowing.set()
         self.appends = itertools.count(1)
         self.first_events: set[tuple[bytes, bytes]] = set()  # of appends that expected no stream
-        self.filtered_groups: set[bytes] = set()
+        self.listing = threading.Lock()
         self.accounts: dict[str, dict] = {}  # of those who have signed in
         self.links: dict[bytes, dict] = {}  # by index and the event's position, as the Rill has them
         self.server = self.rill = None
@@ -109,7 +125,7 @@ class Proxy(grpc.GenericRpcHandler):
             STREAMS + "Delete": self.delete, STREAMS + "Tombstone": self.delete,
             GROUPS + "Create": self.put_group, GROUPS + "Update": self.put_group,
             GROUPS + "GetInfo": self.describe_groups, GROUPS + "List": self.describe_groups,
-            GROUPS + "Read": self.consume,
+            GROUPS + "Delete": self.delete_group, GROUPS + "Read": self.consume,
             **{path: self.change_account for path in PATHS if path.startswith(USERS) and "Details" not in path}}
 
     def start(self) -> None:
@@ -400,20 +416,36 @@ class Proxy(grpc.GenericRpcHandler):
 
     # Groups
 
-    def put_group(self, call: Call) -> Iterator:
+    def put_group(self, call: Call) -> list:
         request = call.first(pb.GroupRequest)
-        name, feed = request.options.group, request.options.all
+        entry, feed = describe_group(request.options), request.options.all
         if feed.HasField("position"):
             try:
                 self.take_position(feed.position)
             except InvalidPosition as position:
-                self.violations.append(f"the group {name} starts at {position}, which is no record's position")
+                self.violations.append(f"the group {entry['group']} starts at {position}, no record's position")
                 feed.end.SetInParent()
-        if call.path.endswith("Create") and request.options.HasField("all"):
-            (self.filtered_groups.add if feed.HasField("filter") else self.filtered_groups.discard)(name)
-        elif request.options.HasField("all") and name in self.filtered_groups:
-            self.violations.append(f"an Update of the filtered group {name} loses its messages")
-        return call.relay(request)
+        answers = list(call.relay(request))
+        if "filter" in self.list_group(entry["stream"], entry["group"], entry):
+            self.violations.append(f"an Update of the filtered group {entry['group']} loses its messages")
+        return answers
+
+    def delete_group(self, call: Call) -> list:
+        request = call.first(pb.GroupDeletion)
+        answers = list(call.relay(request))
+        self.list_group(request.options.stream.name.decode() or "$all", request.options.group.decode(), None)
+        return answers
+
+    def list_group(self, stream: str, group: str, entry: dict | None) -> dict:
+        """Write the list of groups anew.  Returns the group's former entry, if any."""
+        with self.listing:
+            newest = self.newest(GROUP_LIST)
+            entries = {(each["stream"], each["group"]): each for each in parse(newest.data)["entries"]} if newest else {}
+            former = entries.pop((stream, group), {})
+            listed = [*entries.values(), *([{**former, **entry}] if entry else [])]
+            self.rill.append(GROUP_LIST, event(json.dumps({"version": "2", "entries": listed}).encode(),
+                                               "$PersistentConfig"), headers=AS_SERVER)
+        return former
 
     def describe_groups(self, call: Call) -> Iterator:
         for answer in call.relay(next(call.requests), pb.GroupsAnswer):
