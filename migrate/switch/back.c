@@ -431,15 +431,27 @@ run(struct back *b)
 
 	if (e != ERR_OK)
 		return e;
-	b->turn.context.store = b->turn.checkpoints.store = s->store;
 	b->turn.checkpoints.http = b->turn.context.http;
-	b->turn.has_switched = s->state.opened_at > 0;
 	if (b->options->reader != NULL)
 		return checkpoints_print_reader(
 		    &b->turn.checkpoints, b->options->reader, b->options->json);
 	if ((e = prepare(b)) != ERR_OK || (e = survey(b)) != ERR_OK)
 		return e;
 	return b->options->dry_run ? ERR_OK : turn_back(b);
+}
+
+/* The run that turned back may have been killed before it printed these. */
+static enum err
+repeat_tasks(struct back *b)
+{
+	enum err e;
+
+	printf("this node has turned back to %s already\n", b->peer);
+	b->turn.checkpoints.http = b->turn.context.http =
+	    ctl_http_open(&b->session->peer);
+	if ((e = way_back_connectors_translate(&b->turn)) == ERR_OK)
+		briefing_print(&b->turn.briefing, BRIEFING_TASK);
+	return e;
 }
 
 /* False: standard error says why there is nothing to turn back to. */
@@ -497,12 +509,9 @@ run_command(struct back *b)
 		return ctl_http_exit(e);
 	if (!check_peer(b))
 		return EX_DATAERR;
-	if (b->session->state.phase == SWITCH_TURNED_BACK &&
-	    o->reader == NULL) {
-		printf("this node has turned back to %s already\n", b->peer);
-		return EX_OK;
-	}
-	e = run(b);
+	e = b->session->state.phase == SWITCH_TURNED_BACK && o->reader == NULL
+		? repeat_tasks(b)
+		: run(b);
 	comparison_free(&b->comparison);
 	mirror_close(&b->mirror);
 	ctl_http_close(&b->turn.context.http);
@@ -543,6 +552,9 @@ switch_back(struct switch_session *s)
 {
 	struct back b = {.session = s,
 	    .options = s->options,
+	    .turn = {.context.store = s->store,
+		.checkpoints.store = s->store,
+		.has_switched = s->state.opened_at > 0},
 	    .progress.what = "events sent"};
 	const int status = s->options->json && s->options->reader == NULL
 			       ? run_for_script(&b)

@@ -16,6 +16,7 @@
 #include "migrate/way_back/parked.h"
 #include "migrate/way_back/peer_groups.h"
 #include "migrate/way_back/turn.h"
+#include "store/events/index_name.h"
 #include "store/groups/checkpoint.h"
 #include "store/groups/group.h"
 #include "store/groups/parked/parked.h"
@@ -338,6 +339,7 @@ create_group(struct pass *p)
 	const struct slice feed = group_key_stream(&g->key);
 	char text[PEER_CHECKPOINT_SIZE];
 	struct peer_checkpoint there;
+	struct index_name unused;
 	enum err e =
 	    fail_here(transaction_read(p->turn->context.store, find_place, p));
 
@@ -350,6 +352,12 @@ create_group(struct pass *p)
 		    checkpoints_print(text, feed, &there));
 	else if (e == ERR_OK)
 		printf("%s begins at the start\n", p->title);
+	if (e == ERR_OK && !there.has_progress && p->place > 0 &&
+	    index_name_parse(feed, &unused))
+		briefing_add(&p->turn->briefing, BRIEFING_TASK,
+		    "see that the old server's system projections run: %s "
+		    "found none of its progress there, and starts over",
+		    p->title);
 	return e;
 }
 

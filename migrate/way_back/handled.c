@@ -120,10 +120,8 @@ static enum err
 open_feed(struct txn *tx, void *arg)
 {
 	struct handled *h = arg;
-	struct group_feed f = {.name = h->feed,
-	    .who = identity_server(),
-	    .as_kurrentdb = true,
-	    .keeps_links = true};
+	struct group_feed f = {
+	    .name = h->feed, .who = identity_server(), .keeps_links = true};
 	struct page *pg;
 	enum err e = group_feed_open(&f, tx, true);
 
@@ -273,8 +271,10 @@ judge_entry(struct inquiry *q)
 		return judge_stream(q, name_meta(meta, stream));
 	if (origin.kind == JSON_KIND_STRING)
 		json_unescape(&name, origin.text);
-	if (name.n == 0 || name.n > STREAM_MAX_NAME ||
-	    slice_eq(buf_slice(&name), stream))
+	if (buf_failed(&name))
+		e = ERR_NO_MEMORY;
+	else if (name.n == 0 || name.n > STREAM_MAX_NAME ||
+		 slice_eq(buf_slice(&name), stream))
 		e = judge_event(q, stream, number);
 	else
 		e = judge_stream(q, buf_slice(&name));

@@ -15,9 +15,11 @@ import uuid
 import pytest
 
 from event_store import GROUP, EventStore
+from calls import Client, events_of
 from events import basic, started
 from migration import assert_same, command, here, lines, migrate, status_of, there
 from node import BUILD, SOURCE, Node, rillctl, wait_until
+from old_server import OldServer
 from projections import make, status
 
 
@@ -525,8 +527,7 @@ def test_projections_of_a_rill_wait_until_all_is_here(node, tmp_path):
         assert "0 differ" in migrate(node, source, "--verify")
 
 
-def test_what_was_written_since_the_switch_can_be_brought_back(
-        node, old, former):
+def test_what_was_written_since_the_switch_can_be_brought_back(node, old, tmp_path):
     """By the program in docs/moving-in.md, to a node that stands for it."""
     program = (SOURCE / "docs/examples/back.py").read_text()
     position = re.search(r"next position here is (\d+)", migrate(node, old))[1]
@@ -539,17 +540,12 @@ def test_what_was_written_since_the_switch_can_be_brought_back(
         node.request("POST", "/streams/raw", data, {
             "Content-Type": "application/octet-stream", "ES-EventType": kind,
             "ES-EventId": str(uuid.uuid4())})
-    for _ in range(2):
-        subprocess.run(
-            [sys.executable, "-c", program, node.base, former.base, position],
-            env={**os.environ, "LOGIN": "admin:changeit", "PATH": str(BUILD / "store")}, timeout=60,
-            check=True)
-    where = "/streams/order%2F%C3%BC/0/forward/9?embed=body"
-    entries = [[(e["eventId"], e["data"]) for e in
-                n.request("GET", where).json()["entries"]]
-               for n in (node, former)]
-    assert len(entries[0]) == 3 and entries[0] == entries[1]
-    assert [former.request("GET", f"/streams/raw/{n}", headers={
-        "Accept": "application/octet-stream",
-        "ES-ResolveLinkTos": "False"}).body for n in (0, 1)] == \
-        [b"\xff\0 bytes", b"0@order/\xc3\xbc"]
+    with started(OldServer(tmp_path / "back")) as back, Client(f"{node.host}:{node.port}") as here:
+        for _ in range(2):
+            subprocess.run(
+                [sys.executable, "-c", program, node.base, f"http://{back.address}", position],
+                env={**os.environ, "LOGIN": "admin:changeit", "PATH": str(BUILD / "store")}, timeout=60,
+                check=True)
+        orders = events_of(back.client.read("order/ü"))
+        assert len(orders) == 3 and orders == events_of(here.read("order/ü"))
+        assert events_of(back.client.read("raw")) == [b"\xff\0 bytes", b"0@order/\xc3\xbc"]

@@ -87,6 +87,7 @@ def test_groups_resume_where_they_were(old, new):
     handle(new, None, "filtered", ["ACK"] * 5 + [None])
     fill(new, "order-2", 6)
 
+    assert 'deleted here: "order-1::dropped"' in new.switch("back", "--dry-run")
     assert "with 1 parked message" in new.switch("back") and phase(new) == "turned_back"
     assert group_names(old) == {b"plain", b"indexed", b"turns", b"filtered", b"late"}
     info = old.client.info("$ce-order", "indexed")

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 import pytest
 
 from calls import event
+from node import rillctl
 from old_server import OldServer
 from switching import NewNode
 
@@ -77,6 +78,14 @@ def test_at_an_event_that_was_not_sent_it_is_the_one_before(old, new, category):
     write(new, category, "b")
     there = write(old, category, "ab")
     assert translate(new, old, f"$all/{own}") == pair(there["a"])
+
+
+def test_a_checkpoint_at_a_scavenged_event_is_the_one_before(old, new, category):
+    here, there = write(new, category, "abc"), write(old, category, "abc")
+    append(new, f"$${category}-b", event(b'{"$tb": 1}', "$metadata"))
+    append(new, f"{category}-b")
+    assert rillctl(new.config, "scavenge")[0] == 0
+    assert translate(new, old, f"$all/{here['b']}") == pair(there["a"])
 
 
 def test_output_that_only_the_old_server_has_computed_is_not_missed(old, new, category):
