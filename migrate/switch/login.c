@@ -51,7 +51,9 @@ pack_file(json_t *d, const char *name, const char *path, size_t limit)
 
 	if (path == NULL)
 		return true;
-	if ((error = files_load(path, &bytes)) == EFBIG)
+	if ((error = files_load(path, &bytes)) == 0 && buf_failed(&bytes))
+		error = ENOMEM;
+	if (error == EFBIG)
 		ctl_text_fail(0,
 		    "%s is over %zu KiB; give a file with only the "
 		    "certificates that this server needs",

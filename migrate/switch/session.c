@@ -78,10 +78,19 @@ switch_session_open(struct switch_session *s)
 	    transaction_read(s->store, tbl_switchover_get, &s->state));
 }
 
+static void
+release_lock(struct switch_session *s)
+{
+	if (s->lock >= 0)
+		close(s->lock);
+	s->lock = -1;
+	s->is_taken = false;
+}
+
 void
 switch_session_close(struct switch_session *s)
 {
-	switch_session_release(s);
+	release_lock(s);
 	store_close(&s->store);
 	mutex_fini(&s->mutex);
 }
@@ -187,17 +196,8 @@ switch_session_take(struct switch_session *s)
 		e = refresh_state(s);
 	s->is_taken = e == ERR_OK;
 	if (e != ERR_OK)
-		switch_session_release(s);
+		release_lock(s);
 	return e;
-}
-
-void
-switch_session_release(struct switch_session *s)
-{
-	if (s->lock >= 0)
-		close(s->lock);
-	s->lock = -1;
-	s->is_taken = false;
 }
 
 #define COPY_SENTENCE                                                      \

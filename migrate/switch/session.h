@@ -68,16 +68,13 @@ enum err switch_session_load_peer(struct switch_session *);
 
 /*
  * Take the node's one lock, and read the phase again.  The service yields
- * within a fraction of a second, and goes on when the lock is released or its
- * holder dies.  Does nothing if the session has it.
+ * within a fraction of a second, and goes on when the session is closed or its
+ * process dies.  Does nothing if the session has it.
  *
  * ERR_BUSY: another command has it.  ERR_NOT_MASTER: this is a replica.
  * ERR_INVALID: another command has just changed the peer.  ERR_IO.
  */
 enum err switch_session_take(struct switch_session *);
-
-/* Let the service go on, before the session ends. */
-void switch_session_release(struct switch_session *);
 
 /*
  * Enter a phase, which may be the current one.  It needs the lock.  One

@@ -53,8 +53,8 @@ switch_report_get(struct txn *tx, void *report)
 	return e;
 }
 
-bool
-switch_status_is_behind(const struct switch_status *s)
+static bool
+is_behind(const struct switch_status *s)
 {
 	return s->is_waiting || s->lag_ms > BEHIND_MS;
 }
@@ -70,7 +70,7 @@ switch_report_put(struct txn *tx, void *report)
 	    old.state.phase == SWITCH_NONE || old.status.is_stopped)
 		return e;
 	r->written = clock_now_ticks();
-	r->behind_since = !switch_status_is_behind(&r->status) ? 0
+	r->behind_since = !is_behind(&r->status)  ? 0
 			  : old.behind_since != 0 ? old.behind_since
 						  : r->written;
 	d = pack_status(&r->status);
@@ -109,8 +109,7 @@ switch_report_is_well(const struct switch_report *r)
 	if (!switch_phase_has_service(r->state.phase))
 		return r->state.phase != SWITCH_TURNING_BACK;
 	return switch_report_health(r) == SWITCH_RUNNING &&
-	       !switch_status_is_behind(&r->status) &&
-	       r->status.differences == 0;
+	       !is_behind(&r->status) && r->status.differences == 0;
 }
 
 static const char *
@@ -140,7 +139,7 @@ advise_service(const struct switch_report *r)
 				 "streams that differ."
 			       : "`rillctl switch back --dry-run` names the "
 				 "streams that differ.";
-	if (switch_status_is_behind(&r->status))
+	if (is_behind(&r->status))
 		return "It is catching up. If the lag grows, check the other "
 		       "server's load and the network.";
 	return follows ? "To switch, stop the writers and run `rillctl switch "

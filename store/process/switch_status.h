@@ -44,7 +44,7 @@ struct switch_report {
 	struct switchover state;
 	struct switch_status status;
 	int64_t written;      /* 0: there is no status, and it is all zero */
-	int64_t behind_since; /* it has waited or lagged; 0: it keeps up */
+	int64_t behind_since; /* it has waited, or lagged by a minute; 0: no */
 };
 
 /* From the best to the worst. */
@@ -75,9 +75,6 @@ enum err switch_report_put(struct txn *, void *report);
 enum err switch_report_clear(struct txn *);
 
 enum switch_health switch_report_health(const struct switch_report *);
-
-/* Whether it waits, or is more than a minute behind. */
-bool switch_status_is_behind(const struct switch_status *);
 
 /* Whether it keeps up, and has found no difference; or has nothing to do. */
 bool switch_report_is_well(const struct switch_report *);
