@@ -221,7 +221,7 @@ listed_groups_print_consumed(const struct migrate_context *c, struct buf *out)
 	json_decref(groups);
 	if (e != ERR_OK && e != ERR_NO_STREAM)
 		ctl_http_complain(&call);
-	return e == ERR_NO_STREAM ? ERR_OK : e;
+	return e == ERR_OK || e == ERR_NO_STREAM ? buf_error(out) : e;
 }
 
 /* Prefixes are separated by commas. */

@@ -15,9 +15,10 @@
 #include "migrate/sources/requests.h"
 #include "migrate/switch/connectors.h"
 #include "protocol/connectors.pb-c.h"
-#include "store/accounts/own_event.h"
 #include "store/connectors/connector.h"
 #include "store/connectors/settings.h"
+#include "store/process/transaction.h"
+#include "store/read/stream.h"
 
 #define SERVICE "/eventstore.connectors.v1.Connectors"
 
@@ -193,17 +194,23 @@ switch_connectors_preview(
 	return e;
 }
 
+/* A transaction_f. */
+static enum err
+find_stream(struct txn *tx, void *name)
+{
+	struct stream unused;
+
+	return stream_lookup(tx, slice_str(name), &unused);
+}
+
 static bool
 has_events(const struct migrate_context *c, const char *id)
 {
-	char *stream = xasprintf(KURRENTDB_CONNECTORS "%s", id);
-	struct buf unused = {0};
-	const bool is_found =
-	    !c->is_rill && own_event_read(c->store, slice_str(stream), &unused,
-			       NULL) == ERR_OK;
+	char *name = xasprintf(KURRENTDB_CONNECTORS "%s", id);
+	const bool is_found = !c->is_rill && transaction_read(c->store,
+						 find_stream, name) == ERR_OK;
 
-	buf_fini(&unused);
-	free(stream);
+	free(name);
 	return is_found;
 }
 

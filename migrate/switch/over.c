@@ -146,17 +146,12 @@ copy_if_behind(struct over *o)
 }
 
 static void
-print_users(struct over *o)
+print_users(const struct over *o)
 {
-	struct buf writers = {0};
-
-	quiet_watch_print_streams(&o->watch, &writers);
-	if (writers.n > 0)
-		printf("still written: %.*s\n", (int)writers.n, writers.p);
+	quiet_watch_print(&o->watch);
 	if (o->consumers.n > 0)
 		printf("still consumed: %.*s\n", (int)o->consumers.n,
 		    o->consumers.p);
-	buf_fini(&writers);
 }
 
 static enum err

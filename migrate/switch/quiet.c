@@ -2,6 +2,7 @@
 
 #include <fnmatch.h>
 #include <jansson.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/array_size.h"
@@ -172,17 +173,19 @@ quiet_watch_reset(struct quiet_watch *w)
 	w->has_more_streams = false;
 }
 
-void
-quiet_watch_print_streams(const struct quiet_watch *w, struct buf *out)
+bool
+quiet_watch_print(const struct quiet_watch *w)
 {
-	const char *separator = "";
+	const char *before = "still written: ";
 	void *it;
 
+	if (json_object_size(w->streams) == 0)
+		return false;
 	for (it = json_object_iter(w->streams); it != NULL;
 	     it = json_object_iter_next(w->streams, it)) {
-		buf_printf(out, "%s%s", separator, json_object_iter_key(it));
-		separator = ", ";
+		printf("%s%s", before, json_object_iter_key(it));
+		before = ", ";
 	}
-	if (w->has_more_streams)
-		buf_add_str(out, " and more");
+	puts(w->has_more_streams ? " and more" : "");
+	return true;
 }

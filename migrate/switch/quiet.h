@@ -10,7 +10,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/buf.h"
 #include "lib/err.h"
 
 struct ctl_http;
@@ -56,7 +55,7 @@ enum err quiet_watch_look(struct quiet_watch *, int64_t budget_ms);
 /* Forget what has been counted. */
 void quiet_watch_reset(struct quiet_watch *);
 
-/* Add the quoted names of those streams, separated by commas. */
-void quiet_watch_print_streams(const struct quiet_watch *, struct buf *);
+/* Print a line that names those streams.  False: there are none. */
+bool quiet_watch_print(const struct quiet_watch *);
 
 #endif

@@ -87,7 +87,8 @@ check_copy(struct rehearsal *r)
 		object(r, "%" PRIu64 " stream%s from the old server's: %.*s%s",
 		    state->differences,
 		    state->differences == 1 ? " differs" : "s differ",
-		    (int)names.n, names.n > 0 ? names.p : "",
+		    (int)names.n,
+		    names.n > 0 && !buf_failed(&names) ? names.p : "",
 		    state->differences > state->nnames ? " and more" : "");
 	buf_fini(&names);
 	if (refused > 0)
@@ -246,7 +247,8 @@ preview_events(struct rehearsal *r)
 static enum err
 print_users(const struct catch_up *c)
 {
-	struct buf writers = {0}, consumers = {0};
+	struct buf consumers = {0};
+	bool is_written;
 	struct quiet_watch watch;
 	enum err e =
 	    ctl_progress_sleep(SWITCH_QUIET_MS) ? ERR_OK : ERR_UNAVAILABLE;
@@ -254,17 +256,14 @@ print_users(const struct catch_up *c)
 	quiet_watch_open(&watch, c->context.http, c->cursor);
 	if (e == ERR_OK)
 		e = quiet_watch_look(&watch, SWITCH_QUIET_MS);
-	quiet_watch_print_streams(&watch, &writers);
+	is_written = quiet_watch_print(&watch);
 	quiet_watch_close(&watch);
 	if (e == ERR_OK)
 		e = listed_groups_print_consumed(&c->context, &consumers);
-	if (e == ERR_OK && writers.n == 0 && consumers.n == 0)
+	if (e == ERR_OK && !is_written && consumers.n == 0)
 		puts("the old server is quiet");
-	if (writers.n > 0)
-		printf("still written: %.*s\n", (int)writers.n, writers.p);
-	if (consumers.n > 0)
+	if (consumers.n > 0 && !buf_failed(&consumers))
 		printf("still consumed: %.*s\n", (int)consumers.n, consumers.p);
-	buf_fini(&writers);
 	buf_fini(&consumers);
 	return e;
 }
