@@ -13,7 +13,7 @@ import pytest
 
 import kurrentdb_proxy
 import projection_calls
-from calls import STREAMS, event, events_of
+from calls import NOTHING, STREAMS, event, events_of, pb
 from connectors import Connector, receiver
 from group_calls import GROUPS, numbers
 from node import wait_until
@@ -90,6 +90,7 @@ def before_opening(old: OldServer, new: NewNode, action: Callable[[], object], g
 def test_one_command_brings_events_and_groups_and_opens(old, new):
     write(old, "order-1", *range(5))
     old.client.create("order-1", stored_least=1, stored_most=1)
+    old.client.create(None, "orders", wanted=pb.FilterOptions(stream=pb.Expression(prefixes=[b"order-"]), usual=NOTHING))
     with old.client.consume("order-1") as consumer:
         first, second, third = consumer.take(3)
         consumer.ack(first, third)
@@ -105,6 +106,8 @@ def test_one_command_brings_events_and_groups_and_opens(old, new):
         assert numbers(consumer.take(3)) == [3, 4, 5]
         new.client.empty_parked("ReplayParked", "order-1")
         assert numbers(consumer.take()) == [1]
+    with new.client.consume(None, "orders") as consumer:
+        assert numbers(consumer.take(6)) == list(range(6))
     await_event(old, "order-1", 5)
     assert "Already switched" in new.switch("over")
     assert "Already switched" in new.switch("over", old.url)
