@@ -10,6 +10,7 @@
 #include "lib/clock.h"
 #include "lib/node_client/address.h"
 #include "lib/terminal/progress.h"
+#include "migrate/sources/requests.h"
 #include "migrate/way_back/mirror.h"
 #include "migrate/way_back/mirror_send.h"
 #include "migrate/way_back/mirror_watch.h"
@@ -17,6 +18,7 @@
 #include "store/access/policies.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/move.h"
+#include "store/bdb/tables/switchover.h"
 #include "store/read/stream.h"
 
 #define SAVE_MS    1000
@@ -79,6 +81,20 @@ forget_peer(struct mirror_state *s, uint64_t opened_at)
 	s->stop = CAUSE_NONE;
 	s->losses.n = 0;
 	memset(s->rules.is_decided, 0, sizeof(s->rules.is_decided));
+}
+
+/* A transaction_f.  While there was no switch, nothing held scavenges back. */
+static enum err
+renew_backlog(struct txn *tx, void *state)
+{
+	struct mirror_state *s = state;
+	struct switchover switchover;
+	const enum err e = tbl_switchover_get(tx, &switchover);
+
+	if (e != ERR_OK || switchover.phase != SWITCH_NONE)
+		return e;
+	s->is_prepared = s->rules.is_filling = false;
+	return stream_end(tx, &s->rules.backlog_end);
 }
 
 /* A peer that has the mark is the same one, whatever it is called now. */
@@ -152,8 +168,7 @@ mirror_open(struct mirror **out, const struct mirror_options *o)
 
 	s->store = o->store;
 	s->peer.http = o->http;
-	s->rules = (struct mirror_rules){.is_peer_closed = o->closed,
-	    .max_event_bytes = PEER_MAX_APPEND,
+	s->rules = (struct mirror_rules){.max_event_bytes = PEER_MAX_APPEND,
 	    .login = o->address->login,
 	    .password = o->address->password};
 	m->queue = mirror_queue_new(s);
@@ -164,7 +179,9 @@ mirror_open(struct mirror **out, const struct mirror_options *o)
 		    "an address such as esdb://admin@old:2113");
 		return ERR_INVALID;
 	}
-	if ((e = mirror_state_load(s)) != ERR_OK)
+	s->rules.is_peer_closed = o->closed && remote_requires_login(o->http);
+	if ((e = mirror_state_load(s)) != ERR_OK ||
+	    (e = mirror_state_read(s, renew_backlog, s)) != ERR_OK)
 		return e;
 	name = name_peer(o->address);
 	e = find_start(m, o, name);

@@ -20,6 +20,8 @@
 #include "store/write/erasure.h"
 #include "store/write/target.h"
 
+#define FIRST_PASSWORD "changeit"
+
 static const struct {
 	const char *name, *text;
 } causes[CAUSES] = {
@@ -306,6 +308,22 @@ admits_mirror(const struct mirror_rules *r, const struct account *a)
 		   a, slice_str(r->password), ACCOUNT_MIN_COST);
 }
 
+/* Every server has these from its first start on. */
+static bool
+is_first_login(struct slice login)
+{
+	return slice_is(login, ACCOUNT_ADMIN) || slice_is(login, ACCOUNT_OPS);
+}
+
+/* It must not undo a password that the peer was given. */
+static bool
+is_untouched(const struct account *a)
+{
+	return a->mark.number == 0 && is_first_login(a->login) &&
+	       account_has_password(
+		   a, slice_str(FIRST_PASSWORD), ACCOUNT_MIN_COST);
+}
+
 /* A past state of an account is sent only if that does no harm. */
 static enum err
 classify_account(struct txn *tx, const struct mirror_rules *r,
@@ -325,14 +343,17 @@ classify_account(struct txn *tx, const struct mirror_rules *r,
 		slice_from(entry->stream, strlen(NAME_OF_ACCOUNTS)),
 		ev) != ERR_OK)
 		a = NULL;
-	if (mirror_is_own_account(r, entry->stream))
+	if (a != NULL && is_untouched(a))
+		cause = CAUSE_INTERNAL;
+	else if (mirror_is_own_account(r, entry->stream))
 		cause = a != NULL && admits_mirror(r, a) ? CAUSE_NONE
 							 : CAUSE_OWN_LOGIN;
 	else if (a != NULL && a->kurrentdb_hash.n == 0)
 		cause = CAUSE_NO_HASH;
 	account_free(&a);
-	if (!is_current &&
-	    (cause != CAUSE_NONE || ev->position < r->backlog_end))
+	if (cause == CAUSE_INTERNAL ||
+	    (!is_current &&
+		(cause != CAUSE_NONE || ev->position < r->backlog_end)))
 		*v = (struct mirror_verdict){
 		    FATE_SKIPPED, CAUSE_INTERNAL, false};
 	else if (cause != CAUSE_NONE)
@@ -413,15 +434,6 @@ is_erasure(const struct mirror_rules *r, const struct entry *entry)
 	       !(r->is_filling && entry->event.position < r->backlog_end);
 }
 
-/* Every server lists these from its first start on. */
-static bool
-is_first_login(const struct entry *entry)
-{
-	return slice_is(entry->stream, MIRROR_LOGINS) &&
-	       (slice_is(entry->event.data, ACCOUNT_ADMIN) ||
-		   slice_is(entry->event.data, ACCOUNT_OPS));
-}
-
 enum err
 mirror_classify(struct txn *tx, const struct mirror_rules *r,
     const struct entry *entry, struct mirror_verdict *v)
@@ -432,7 +444,8 @@ mirror_classify(struct txn *tx, const struct mirror_rules *r,
 	*v = (struct mirror_verdict){FATE_SKIPPED, CAUSE_INTERNAL, false};
 	if (is_erasure(r, entry))
 		*v = (struct mirror_verdict){FATE_LOST, CAUSE_ERASURE, false};
-	if (!mirror_copies_stream(stream) || is_first_login(entry))
+	if (!mirror_copies_stream(stream) ||
+	    (slice_is(stream, MIRROR_LOGINS) && is_first_login(ev->data)))
 		return ERR_OK;
 	v->cause = CAUSE_OUTPUT;
 	if (!mirror_copies(stream, ev))

@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -547,13 +548,29 @@ take_event(struct mirror_watch *w, const struct migrate_event *ev,
 	return ERR_OK;
 }
 
+/* A scavenge there has removed its event, or else a rollback has. */
+static enum err
+find_cursor_again(struct mirror_watch *w)
+{
+	struct mirror_state *s = w->state;
+	const struct mirror_start again = {.expected = s->position};
+	const uint64_t lost = w->cursor.at.commit;
+	const enum err e = mirror_watch_locate(w, &again);
+
+	if (e != ERR_OK || w->cursor.at.commit != lost)
+		return e;
+	snprintf(s->why, sizeof(s->why),
+	    "%s cannot read its $all from position %" PRIu64,
+	    ctl_http_node(s->peer.http), lost);
+	return ERR_UNAVAILABLE;
+}
+
 enum err
 mirror_watch_look(struct mirror_watch *w)
 {
 	struct mirror_state *s = w->state;
 	const struct rpc_read r = {
 	    .position = w->cursor.at, .count = PAGE_EVENTS};
-	const struct mirror_start again = {.expected = s->position};
 	struct matching m = {.previous = w->previous};
 	enum err e = read_and_match(s, r, &m);
 	size_t i;
@@ -561,7 +578,7 @@ mirror_watch_look(struct mirror_watch *w)
 	w->is_at_end = false;
 	if (has_lost_cursor(w, &m.page, e)) {
 		end_matching(&m);
-		return mirror_watch_locate(w, &again);
+		return find_cursor_again(w);
 	}
 	for (i = 0; e == ERR_OK && i < m.page.n; i++)
 		e = take_event(w, &m.page.events[i], &m.sightings[i]);

@@ -6,14 +6,16 @@ import uuid
 import grpc
 import pytest
 
-from calls import event
+from calls import STREAMS, event
 from events import GONE
+from kurrentdb_proxy import Refusal
 from node import rillctl, wait_until
 from old_server import LaunchedNode, OldServer
 from switching import SECONDS, NewNode, await_event
 from user_calls import account_call
 
 REFUSED = 65
+BATCH = STREAMS + "BatchAppend"
 
 
 class Pair:
@@ -166,6 +168,32 @@ def test_timeouts_neither_lose_nor_repeat_anything(both):
     finally:
         both.old.proxy.timeout_every = 0
     assert sorted(order(both.old, *streams)) == sorted(order(both.new, *streams))
+
+
+def test_a_server_without_batches_gets_single_appends(both):
+    streams, proxy = [unique("single") for _ in range(3)], both.old.proxy
+
+    def refuse(call):
+        raise Refusal(grpc.StatusCode.UNIMPLEMENTED, "Method is unimplemented.")
+
+    batch_append, proxy.handlers[BATCH] = proxy.handlers[BATCH], refuse
+    try:
+        both.old.stall()
+        for stream in streams * 2:
+            both.new.client.append(stream, event())
+        both.old.resume()
+        both.assert_same(*streams)
+    finally:
+        proxy.handlers[BATCH] = batch_append
+    both.new.switch("mirror")  # the next service tries batches again
+
+
+def test_an_erasure_is_named(both):
+    person = unique("person")
+    both.new.client.append(person, event(b'"Ann"'))
+    both.settle()
+    assert rillctl(both.new.config, "erase", person, "--yes")[0] == 0
+    assert "records an erasure" in both.losses()
 
 
 def test_an_old_server_that_is_away_shows_as_lag(both):
