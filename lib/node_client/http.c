@@ -68,7 +68,7 @@ struct exchange {
 	size_t sent;    /* of it */
 	bool is_ending; /* nothing follows it */
 	bool is_paused; /* until more of the response comes */
-	bool has_news;  /* that has happened */
+	bool has_news;  /* that may have happened */
 };
 
 /*
@@ -404,22 +404,40 @@ is_cut_off(const struct ctl_http *h)
 }
 
 /*
+ * If the server ends a call whose request is paused, libcurl 7.88 may drop the
+ * response, and wait for nothing.
+ */
+static bool
+has_socket(struct ctl_http *h)
+{
+	fd_set readable, writable, failed;
+	int highest = -1;
+
+	FD_ZERO(&readable);
+	FD_ZERO(&writable);
+	FD_ZERO(&failed);
+	curl_multi_fdset(h->multi, &readable, &writable, &failed, &highest);
+	return highest >= 0;
+}
+
+/*
  * Replaces curl_easy_perform().  Over HTTP/2, libcurl 7.88 may have the end of
  * a response in its own buffer and still wait for the socket, for up to a
  * second.  So a socket that has just fallen silent is polled with a backoff.
+ * While a request is paused, only resuming it makes libcurl look there.
  */
 static CURLcode
 run_transfer(struct ctl_http *h, struct exchange *x)
 {
 	int running, ready, left, ms = 1;
 	const CURLMsg *end;
-	bool is_cut;
+	bool is_cut = false, is_lost = false;
 	CURLcode code;
 
 	if ((h->multi == NULL && (h->multi = curl_multi_init()) == NULL) ||
 	    curl_multi_add_handle(h->multi, h->easy) != CURLM_OK)
 		return CURLE_OUT_OF_MEMORY;
-	while (!(is_cut = is_cut_off(h)) &&
+	while (!is_lost && !(is_cut = is_cut_off(h)) &&
 	       curl_multi_perform(h->multi, &running) == CURLM_OK &&
 	       running > 0) {
 		if (x->is_paused && x->has_news) {
@@ -430,9 +448,13 @@ run_transfer(struct ctl_http *h, struct exchange *x)
 		if (curl_multi_poll(h->multi, NULL, 0, ms, &ready) != CURLM_OK)
 			break;
 		ms = ready > 0 ? 1 : MIN(2 * ms, CTL_PROGRESS_LOOK_MS);
+		x->has_news = x->has_news || ready == 0;
+		is_lost = x->is_paused && ready == 0 &&
+			  ms >= CTL_PROGRESS_LOOK_MS && !has_socket(h);
 	}
 	end = curl_multi_info_read(h->multi, &left);
 	code = end != NULL ? end->data.result
+	       : is_lost   ? CURLE_HTTP2_STREAM
 	       : is_cut    ? CURLE_ABORTED_BY_CALLBACK
 			   : CURLE_OUT_OF_MEMORY;
 	curl_multi_remove_handle(h->multi, h->easy);

@@ -45,8 +45,9 @@ typedef bool ctl_http_line_f(void *arg, struct slice line);
 
 /*
  * For a request that is sent while its response comes.  Called when all of the
- * body has been sent, and again whenever more of the response has come, which
- * it may take out of call->text.  It may add to the body.  False: that ends.
+ * body has been sent, and again whenever more of the response may have come,
+ * which it may take out of call->text.  It may add to the body.  False: that
+ * ends.
  */
 typedef bool ctl_http_more_f(void *arg, struct buf *body);
 

@@ -28,21 +28,22 @@
 #define MAX_RETRY_MS   1000
 #define RECONNECT_MS   2000
 
-#define COMPARE_EVERY_MS 250
-#define COMPARE_BUSY_MS  10 /* while events wait */
-#define COMPARE_IDLE_MS  100
+#define COMPARE_MS       100
+#define COMPARE_PAUSE_MS 100
 
 struct service {
 	struct switch_session *session;
-	struct migrate_context context;
+	struct ctl_http *http;
 	struct mirror *mirror;
-	struct comparison *comparison;
-	int64_t compared_ms;
-	bool cannot_compare;
+
+	/* The comparison never holds events up. */
+	struct loop comparer;
+	struct migrate_context context; /* its http is set once that runs */
 
 	/* Lag is measured by a thread that never waits for the peer. */
 	struct loop reporter; /* its mutex guards the rest */
 	struct switch_status status;
+	bool cannot_compare;
 	uint64_t position, sent;
 };
 
@@ -195,41 +196,52 @@ report(void *service)
 	return NULL;
 }
 
+/* trouble is why it waits, or "". */
 static void
 publish(struct service *v, const char *trouble)
 {
-	struct comparison_state state = {0};
-
-	if (v->comparison != NULL)
-		comparison_state(v->comparison, &state);
 	mutex_lock(&v->reporter.mutex);
-	if (v->comparison != NULL) {
+	if (trouble[0] == '\0') {
 		v->position = mirror_position(v->mirror);
 		v->sent = mirror_sent(v->mirror);
-		v->status.differences = state.differences;
-		v->status.compared = state.is_swept ? 1 : state.share;
 	}
-	v->status.is_waiting = trouble[0] != '\0';
-	snprintf(v->status.sentence, sizeof(v->status.sentence), "%s", trouble);
-	if (!v->status.is_waiting && mirror_lost(v->mirror) > 0)
-		snprintf(v->status.sentence, sizeof(v->status.sentence),
-		    "Some events could not go back as they are; `rillctl "
-		    "switch back --dry-run` names them.");
+	v->status.is_waiting = trouble[0] != '\0' || v->cannot_compare;
+	snprintf(v->status.sentence, sizeof(v->status.sentence), "%s",
+	    trouble[0] != '\0'  ? trouble
+	    : v->cannot_compare ? "It mirrors, but cannot compare; see the log."
+	    : mirror_lost(v->mirror) > 0
+		? "Some events could not go back as they are; `rillctl switch "
+		  "back --dry-run` names them."
+		: "");
 	mutex_unlock(&v->reporter.mutex);
 }
 
-/* The more is compared now, the less is left when writers wait for it. */
-static void
-compare(struct service *v)
+/*
+ * A thread_body_f.  The more is compared now, the less is left when writers
+ * wait for it.
+ */
+static void *
+compare(void *service)
 {
-	const bool is_idle = mirror_is_caught_up(v->mirror);
+	struct service *v = service;
+	struct comparison *c =
+	    comparison_new(&v->context, NULL, COMPARE_MIRRORED);
+	struct comparison_state state;
+	enum err e;
 
-	if (clock_mono_ms() - v->compared_ms < COMPARE_EVERY_MS)
-		return;
-	v->compared_ms = clock_mono_ms();
-	v->cannot_compare =
-	    comparison_step(v->comparison,
-		is_idle ? COMPARE_IDLE_MS : COMPARE_BUSY_MS) != ERR_OK;
+	do {
+		e = comparison_step(c, COMPARE_MS);
+		comparison_state(c, &state);
+		mutex_lock(&v->reporter.mutex);
+		v->cannot_compare = e != ERR_OK;
+		v->status.differences = state.differences;
+		v->status.compared = state.is_swept ? 1 : state.share;
+		mutex_unlock(&v->reporter.mutex);
+	} while (loop_sleep(&v->comparer,
+		     e == ERR_OK ? COMPARE_PAUSE_MS : MAX_RETRY_MS) &&
+		 !ctl_progress_is_to_stop());
+	comparison_free(&c);
+	return NULL;
 }
 
 static void
@@ -251,24 +263,18 @@ keep_mirroring(struct service *v)
 	unsigned int failures = 0;
 	enum err e = ERR_OK;
 
-	v->comparison = comparison_new(&v->context, NULL, COMPARE_MIRRORED);
+	v->context.http = ctl_http_copy(v->http);
+	loop_start(&v->comparer, compare, v, "mirror-compare");
 	while (!ctl_progress_is_to_stop() &&
 	       (e = mirror_step(v->mirror)) != ERR_CONFLICT) {
-		publish(v, e != ERR_OK         ? mirror_why(v->mirror)
-			   : v->cannot_compare ? "It mirrors, but cannot "
-						 "compare; see the log."
-					       : "");
-		if (e != ERR_OK) {
-			ctl_progress_sleep(backoff_ms(
-			    ++failures, FIRST_RETRY_MS, MAX_RETRY_MS));
-			continue;
-		}
-		failures = 0;
-		compare(v);
-		if (mirror_is_caught_up(v->mirror))
+		publish(v, e != ERR_OK ? mirror_why(v->mirror) : "");
+		failures = e != ERR_OK ? failures + 1 : 0;
+		if (failures > 0)
+			ctl_progress_sleep(
+			    backoff_ms(failures, FIRST_RETRY_MS, MAX_RETRY_MS));
+		else if (mirror_is_caught_up(v->mirror))
 			await_events(v);
 	}
-	comparison_free(&v->comparison);
 	return e == ERR_CONFLICT ? e : ERR_OK;
 }
 
@@ -280,12 +286,12 @@ await_peer(struct service *v)
 	char *trouble = xasprintf("%s does not answer", s->state.peer);
 	enum err e;
 
-	while ((e = open_mirror(s, &v->context.http, &v->mirror, false)) ==
+	while ((e = open_mirror(s, &v->http, &v->mirror, false)) ==
 		   ERR_UNAVAILABLE &&
 	       !ctl_progress_is_to_stop()) {
 		publish(v, v->mirror != NULL ? mirror_why(v->mirror) : trouble);
 		mirror_close(&v->mirror);
-		ctl_http_close(&v->context.http);
+		ctl_http_close(&v->http);
 		ctl_progress_sleep(RECONNECT_MS);
 	}
 	free(trouble);
@@ -312,6 +318,11 @@ switch_mirror_run(struct switch_session *s)
 	if (e != ERR_OK)
 		status = report_failure(s, v.mirror, e);
 	mirror_close(&v.mirror);
+	if (v.context.http != NULL) {
+		ctl_progress_abandon(); /* it may be waiting for the peer */
+		loop_stop(&v.comparer);
+	}
 	ctl_http_close(&v.context.http);
+	ctl_http_close(&v.http);
 	return status;
 }

@@ -428,8 +428,8 @@ queue_metadata(struct mirror_queue *q, const struct mirror_item *it,
 
 	if (is_needless(it, &ours, theirs))
 		return ERR_OK;
-	if (settings_soft_deleted(&theirs->settings) && mirror_is_revival(&ev))
-		ev.id = mirror_new_id(); /* the peer adds its own to that */
+	if (mirror_is_revival(&ev))
+		ev.id = mirror_new_id();
 	if (!slice_eq(it->late_acl, ours.acl))
 		c.acl = it->late_acl;
 	c.truncate_before =

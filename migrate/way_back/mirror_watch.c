@@ -111,11 +111,11 @@ check_revival(struct txn *tx, struct matching *m, const struct event_line *l,
 		page_reset(m->scratch);
 		if ((e = tbl_events_get(tx, m->scratch, r.id, &ev)) != ERR_OK)
 			return e;
-		if ((mirror_is_revival(&ev) ||
-			ev.position < m->state->rules.backlog_end) &&
-		    settings_read(&s, &ev, &fault) &&
-		    (s.truncate_before == theirs->truncate_before ||
-			mirror_is_shared(name_base(l->stream))))
+		if (mirror_is_revival(&ev) ||
+		    (ev.position < m->state->rules.backlog_end &&
+			settings_read(&s, &ev, &fault) &&
+			(s.truncate_before == theirs->truncate_before ||
+			    mirror_is_shared(name_base(l->stream)))))
 			return ERR_OK;
 	}
 	return ERR_NO_EVENT;
@@ -158,6 +158,7 @@ check_servers_metadata(struct txn *tx, struct matching *m,
 	return e == ERR_NO_EVENT ? check_emitted(tx, l, &theirs) : e;
 }
 
+/* The id of a Rill's revival is not unique, so it tells nothing. */
 static enum err
 match_event(struct txn *tx, struct matching *m, const struct migrate_event *ev,
     struct sighting *s)
@@ -170,6 +171,7 @@ match_event(struct txn *tx, struct matching *m, const struct migrate_event *ev,
 	*s = (struct sighting){
 	    .kind = SIGHTING_MADE, .base = hash_bytes(0, base_of(l->stream))};
 	if (name_check(l->stream, &why) &&
+	    !(name_is_meta(l->stream) && mirror_is_revival(&l->event)) &&
 	    (!is_servers || mirror_copies(l->stream, &l->event)))
 		e = find_event(tx, m, l, s);
 	if (e != ERR_NO_EVENT || mirror_has_made(&l->event.id))

@@ -391,6 +391,12 @@ call_batch(struct peer *p, struct peer_append *appends, size_t n)
 	    .arg = &b};
 	e = rpc_call_stream(p->http, &p->call);
 	read_batch_answers(&b);
+	/* A refusal of an open call may get lost; that of an empty one not. */
+	if (e != ERR_OK && !b.has_answer && p->call.grpc_status < 0) {
+		p->call = (struct ctl_call){
+		    .path = STREAMS "BatchAppend", .body = slice("", 0)};
+		e = rpc_call_stream(p->http, &p->call);
+	}
 	p->lacks_batches =
 	    !b.has_answer && p->call.grpc_status == RPC_UNIMPLEMENTED;
 	if (e != ERR_OK && !b.has_answer)

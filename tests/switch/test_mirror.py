@@ -1,6 +1,8 @@
 """rillctl switch mirror: what Rill's clients write reaches the old server, and reads the same there."""
 
 import json
+import os
+import subprocess
 import uuid
 
 import grpc
@@ -9,7 +11,7 @@ import pytest
 from calls import STREAMS, event
 from events import GONE
 from kurrentdb_proxy import Refusal
-from node import rillctl, wait_until
+from node import BUILD, rillctl, wait_until
 from old_server import LaunchedNode, OldServer
 from switching import SECONDS, NewNode, await_event
 from user_calls import account_call
@@ -32,7 +34,7 @@ class Pair:
             raise AssertionError(f"{error}: {self.new.status()}") from None
 
     def assert_same(self, *streams: str) -> None:
-        """After a failed append, those behind it may arrive first."""
+        """It waits for each, since those behind a failed append may arrive first."""
         self.settle()
         for stream in streams:
             wait_until(lambda: shown(self.old, stream) == shown(self.new, stream), SECONDS, f"{stream} is the same")
@@ -129,6 +131,22 @@ def test_a_deleted_stream_keeps_its_acl_and_is_revived_once(both):
     assert not may_read(both.old, cart)
 
 
+def test_metadata_may_revive_a_stream_again_and_again(both):
+    cart, client = unique("cart"), both.new.client
+    client.append(cart, event())
+    both.old.stall()
+    for count in range(1, 5):
+        client.delete(cart)
+        put(both.new, "$$" + cart, {"$maxCount": count})
+    both.old.proxy.timeout_every = 3
+    both.old.resume()
+    try:
+        wait_until(lambda: [json.loads(each.data) for each in records(both.old, "$$" + cart)] == [
+            {"$maxCount": 4, "$tb": 1}], SECONDS, "the last revival arrives")
+    finally:
+        both.old.proxy.timeout_every = 0
+
+
 def test_a_tombstone_goes_back(both):
     customer = unique("customer")
     put(both.new, "$$" + customer, {"$maxCount": 5})
@@ -170,6 +188,21 @@ def test_timeouts_neither_lose_nor_repeat_anything(both):
     assert sorted(order(both.old, *streams)) == sorted(order(both.new, *streams))
 
 
+def test_slow_answers_are_waited_for(both):
+    streams, calls = [unique("slow") for _ in range(3)], both.old.proxy.calls
+    both.old.stall()
+    for stream in streams:
+        both.new.client.append(stream, event())
+    before = calls["Streams/BatchAppend"]
+    both.old.slow_down(0.15)
+    both.old.resume()
+    try:
+        await_event(both.old, streams[-1])
+    finally:
+        both.old.slow_down(0)
+    assert calls["Streams/BatchAppend"] - before <= 1
+
+
 def test_a_server_without_batches_gets_single_appends(both):
     streams, proxy = [unique("single") for _ in range(3)], both.old.proxy
 
@@ -188,11 +221,17 @@ def test_a_server_without_batches_gets_single_appends(both):
     both.new.switch("mirror")  # the next service tries batches again
 
 
+def test_the_comparison_finds_no_difference(both):
+    both.settle()
+    both.new.await_status(lambda s: s.get("compared") == 1 and s["isWell"], "all is equal")
+
+
 def test_an_erasure_is_named(both):
     person = unique("person")
     both.new.client.append(person, event(b'"Ann"'))
     both.settle()
-    assert rillctl(both.new.config, "erase", person, "--yes")[0] == 0
+    subprocess.run([BUILD / "store/rillctl", "erase", person, "--all", "--reason", "asked", "--url", both.new.base, "--user", "admin"],
+                   env={**os.environ, "RILL_PASSWORD": "changeit"}, capture_output=True, check=True)
     assert "records an erasure" in both.losses()
 
 
