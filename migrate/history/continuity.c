@@ -263,8 +263,8 @@ check_anchor(struct migration *m, const struct anchor *a, const char *cursor)
 	return continuity_explain(m, e);
 }
 
-enum err
-continuity_check(struct migration *m)
+static enum err
+check_current(struct migration *m)
 {
 	return check_anchor(m, &m->history.anchor, m->checkpoint.cursor);
 }
@@ -279,7 +279,7 @@ continuity_accept(struct migration *m, const struct event_page *page)
 	if (page->n == 0 && began < h->check_due_ms && m->options->follow &&
 	    !ctl_progress_is_to_stop())
 		return ERR_OK;
-	if ((e = continuity_check(m)) != ERR_OK)
+	if ((e = check_current(m)) != ERR_OK)
 		return e;
 	h->check_due_ms =
 	    began + MIN((clock_mono_ms() - began) * REST_FACTOR, LAG_MS);
@@ -295,7 +295,7 @@ continuity_commit(struct migration *m, struct removals *r)
 	if (r->n == 0)
 		return ERR_OK;
 	r->outlasts_interrupt = m->options->follow;
-	if ((e = continuity_check(m)) == ERR_OK)
+	if ((e = check_current(m)) == ERR_OK)
 		e = removals_apply(r, m->context.store, &m->progress);
 	m->history.removed += r->counts.removed;
 	m->history.erased += r->counts.erased;
@@ -359,7 +359,7 @@ continuity_resume(struct migration *m)
 	if (s.move.source[0] == '\0') {
 		if (m->checkpoint.exists)
 			anchor_decode(&h->anchor, &s.mark);
-		return continuity_check(m);
+		return check_current(m);
 	}
 	anchor_decode(&h->earlier.anchor, &s.mark);
 	snprintf(h->earlier.cursor, EVENT_PAGE_CURSOR, "%s", s.move.checkpoint);

@@ -30,8 +30,7 @@ enum err continuity_resume(struct migration *);
 /* After the plan: check a move that goes on under another name. */
 enum err continuity_check_earlier(struct migration *);
 
-/* Check now, or before a page is written; that moves the anchor. */
-enum err continuity_check(struct migration *);
+/* Before a page is written: check, and move the anchor to its end. */
 enum err continuity_accept(struct migration *, const struct event_page *);
 
 /*

@@ -140,6 +140,23 @@ erase_pair(void *arg, const struct pair *p)
 	return ERR_TAKEN;
 }
 
+/* A txn_body_f: leave out the numbers that the store does not have. */
+static enum err
+narrow_range(struct txn *tx, void *pairing)
+{
+	struct pairing *p = pairing;
+	struct stream_record r;
+	const enum err e = tbl_streams_get(tx, p->stream, &r);
+
+	if (e == ERR_NO_STREAM)
+		tbl_streams_init(&r);
+	else if (e != ERR_OK)
+		return e;
+	p->from = MAX(p->from, r.first);
+	p->to = MIN(p->to, r.last);
+	return ERR_OK;
+}
+
 static enum err
 erase_in_stream(struct carriage *c, struct json_value data)
 {
@@ -156,7 +173,9 @@ erase_in_stream(struct carriage *c, struct json_value data)
 	if (buf_failed(&name) || !name_check(pairing.stream, &why) ||
 	    name_is_system(pairing.stream) || pairing.from < 0)
 		c->needs_sweep = true;
-	else if (selection_selects(&c->migration->selection, pairing.stream))
+	else if (selection_selects(&c->migration->selection, pairing.stream) &&
+		 (e = history_read(c->migration, narrow_range, &pairing)) ==
+		     ERR_OK)
 		e = pairing_run(c->migration, &pairing);
 	buf_fini(&name);
 	return e;

@@ -24,7 +24,7 @@ struct pair {
 
 struct pairing {
 	struct slice stream;
-	int64_t from, to; /* both included */
+	int64_t from, to; /* both included; HTTP pages through all between */
 	bool is_local;    /* the source is not asked, as if it had nothing */
 
 	/* Called in order, outside any transaction.  ERR_TAKEN: enough. */

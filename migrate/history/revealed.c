@@ -238,14 +238,14 @@ settle_doubts(struct review *v, enum err (*find)(struct txn *, void *))
 static enum err
 settle_categories(struct review *v)
 {
-	struct buf spare;
 	enum err e;
 
 	do {
 		e = settle_doubts(v, review_categories);
-		spare = v->after;
-		v->after = v->last;
-		v->last = spare;
+		buf_reset(&v->after);
+		buf_add_slice(&v->after, buf_slice(&v->last));
+		if (e == ERR_OK)
+			e = buf_error(&v->after);
 	} while (e == ERR_OK && v->after.n > 0);
 	return e;
 }

@@ -72,7 +72,7 @@ struct migrate_source {
 	atomic_bool polls; /* if it waits: a page without events comes late */
 	size_t count;      /* events at once */
 	bool has_begun;
-	bool was_empty;   /* the last page */
+	bool was_empty, was_last; /* the last page */
 	bool is_deferred; /* the next is fetched only when it is asked for */
 	uint64_t first_end;
 	_Atomic uint64_t end;

@@ -16,6 +16,12 @@
 
 #define FIND_END_EVERY_MS 1000 /* while it follows, and is behind */
 
+/*
+ * Once it has caught up, events gather for this long.  A page for every few of
+ * them would cost a connection and a flush each.
+ */
+#define GATHER_MS 25
+
 static void
 run_job(void *arg)
 {
@@ -104,6 +110,8 @@ fetch_page(void *arg)
 	struct ctl_call call = {.text = &s->text};
 
 	event_page_fini(&s->fetched);
+	if (s->was_last && !s->was_empty && s->waits && s->polls)
+		ctl_progress_sleep(GATHER_MS);
 	do
 		s->outcome = s->kind->fetch(s, &call, &s->fetched);
 	while (s->outcome != ERR_OK && s->outcome != ERR_PAST_END &&
@@ -210,6 +218,7 @@ migrate_source_next(struct migrate_source *s, struct event_page **page)
 	s->fetched = (struct event_page){0};
 	s->has_begun = true;
 	s->was_empty = s->page.n == 0;
+	s->was_last = s->page.is_last;
 	memcpy(s->page.from, s->cursor, sizeof(s->cursor));
 	if (s->page.next[0] != '\0')
 		memcpy(s->cursor, s->page.next, sizeof(s->cursor));

@@ -119,6 +119,12 @@ check_source(struct migration *m)
 	    (e = handshake_open(&m->context.http, &m->address, 0)) != ERR_OK ||
 	    (e = take_sample(m)) != ERR_OK)
 		return e;
+	/* Its positions leave no room for the event that closes this store. */
+	if (m->context.is_rill && m->options->closed)
+		return ctl_text_fail(ERR_INVALID,
+		    "the source is a Rill, whose ACLs come along, and --closed "
+		    "would shift its positions; to let nobody in without an "
+		    "account, set \"sign_in\" to \"required\" in rill.json");
 	if (ctl_http_is_grpc(m->context.http) || m->context.is_rill)
 		return ERR_OK;
 	return ctl_text_fail(ERR_INVALID,
@@ -328,6 +334,7 @@ switch_follow_begin(struct switch_session *s)
 	    (e = check_folder(folder, o->folder)) != ERR_OK)
 		return ctl_http_exit(e);
 	prepare_follower(&f, s);
+	f.options.closed |= o->closed;
 	if ((e = check_source(m)) == ERR_OK)
 		e = check_store(m);
 	if (e == ERR_OK && o->dry_run)
