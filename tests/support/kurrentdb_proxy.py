@@ -11,6 +11,7 @@ It imitates this:
 - Accounts have `hash` and `salt`, which a sign-in never replaces.  Without them nobody signs in.
   A change that was appended waits for its notification.
 - $persistentSubscriptionConfig lists the groups, with their starts and filters.
+- OldServer.scavenge() leaves the last event of each stream in $all, and all links.
 - An index can have a link twice: see OldServer.repeat_link().
 - With `disguise.has_links_in_all`, an unfiltered read of $all has the links of $ce- streams.
 
@@ -21,6 +22,7 @@ It serves no HTTP, and the streams of projections are Rill's.
 import base64
 import collections
 import concurrent.futures
+import heapq
 import itertools
 import json
 import queue
@@ -118,6 +120,8 @@ class Proxy(grpc.GenericRpcHandler):
         self.listing = threading.Lock()
         self.accounts: dict[str, dict] = {}  # of those who have signed in
         self.links: dict[bytes, dict] = {}  # by index and the event's position, as the Rill has them
+        self.spared: dict[int, bytes] = {}  # ReadResponses from before scavenges, by rising positions
+        self.last_events: dict[bytes, int] = {}  # the position of each stream's, at the last scavenge
         self.server = self.rill = None
         self.handlers = {
             FEATURES: self.features, GOSSIP: self.gossip, STREAMS + "Read": self.read,
@@ -130,7 +134,6 @@ class Proxy(grpc.GenericRpcHandler):
 
     def start(self) -> None:
         self.accounts.clear()
-        self.links.clear()
         self.rill = Client(self.behind)
         self.server = grpc.server(concurrent.futures.ThreadPoolExecutor(256), [self],
                                   options=[("grpc.max_receive_message_length", -1)])
@@ -143,6 +146,11 @@ class Proxy(grpc.GenericRpcHandler):
             self.server.stop(None).wait()
             self.rill.channel.close()
             self.server = None
+
+    def roll_back(self, end: int) -> None:
+        """The Rill has lost what came after this position."""
+        self.positions.rollbacks.append(end)
+        self.links, self.spared, self.last_events = {}, {}, {}
 
     def service(self, details) -> grpc.RpcMethodHandler | None:
         path = details.method
@@ -254,16 +262,34 @@ class Proxy(grpc.GenericRpcHandler):
         link.metadata = json.dumps({**parse(link.metadata), "$c": cause, "$p": cause}).encode()
         return link
 
-    def show_log(self, entry, has_links: bool) -> list:
+    def show_log(self, entry, has_event: bool, has_links: bool) -> list:
         """The records that an entry of the Rill's $all stands for."""
         own = entry.link if entry.HasField("link") else entry.event
         link = self.find_link(own) if has_links else None
-        entries = [entry] * (not is_hidden(own.stream.name)) + [pb.ReadEvent(event=link)] * bool(link)
+        entries = [entry] * (has_event and not is_hidden(own.stream.name)) + [pb.ReadEvent(event=link)] * bool(link)
         for each in entries:
             self.disguise.show(each)
         if link:
             entries[-1].position = entries[-1].event.commit
         return entries
+
+    def spare_records(self) -> None:
+        """Before a scavenge of the Rill, which removes more than KurrentDB's does."""
+        spared, last = dict(self.spared), {}
+        for answer in self.rill.read(headers=AS_SERVER):
+            if answer.HasField("event") and not (record := answer.event.event).stream.name.startswith(b"$"):
+                self.find_link(record)
+                spared[record.commit], last[record.stream.name] = answer.SerializeToString(), record.commit
+        self.spared, self.last_events = dict(sorted(spared.items())), {**self.last_events, **last}
+
+    def add_spared(self, answers: Iterator, order: int) -> Iterator:
+        """Of an event that is gone, and is not its stream's last, only the link is left."""
+        spared = map(pb.ReadResponse.FromString, [*self.spared.values()][::order])
+        merged = heapq.merge(((each, False) for each in answers), ((each, True) for each in spared),
+                             key=lambda pair: order * pair[0].event.position)
+        for position, same in itertools.groupby(merged, lambda pair: pair[0].event.position):
+            answer, is_gone = next(same)
+            yield answer, not is_gone or self.last_events[answer.event.event.stream.name] == position
 
     def read(self, call: Call) -> Iterator:
         request = call.first(pb.ReadRequest)
@@ -290,16 +316,18 @@ class Proxy(grpc.GenericRpcHandler):
     def read_all(self, call: Call, request) -> Iterator:
         options, start = request.options, request.options.all.position.commit
         left = options.count if options.HasField("count") else END
-        has_links = self.disguise.has_links_in_all and options.HasField("count") and not options.HasField("filter")
+        is_plain = options.HasField("count") and not options.HasField("filter")
+        has_links = is_plain and self.disguise.has_links_in_all
         if options.all.HasField("position"):
             self.take_position(options.all.position, passes_link=options.is_back)
         if 0 < left < END:
             options.count += 16  # in place of those that are hidden
-        for answer in call.relay(request, pb.ReadResponse):
+        answers, order = call.relay(request, pb.ReadResponse), -1 if options.is_back else 1
+        for answer, has_event in self.add_spared(answers, order) if is_plain else zip(answers, itertools.repeat(True)):
             if not answer.HasField("event"):
                 yield answer
                 continue
-            for entry in self.show_log(answer.event, has_links)[::-1 if options.is_back else 1] if left else ():
+            for entry in self.show_log(answer.event, has_event, has_links)[::order] if left else ():
                 if left and (start in (0, 2**64 - 1) or (entry.position < start) == options.is_back):
                     left -= 1
                     yield pb.ReadResponse(event=entry)

@@ -14,6 +14,7 @@ from group_calls import GroupClient
 from kurrentdb_disguise import REPEATED
 from kurrentdb_proxy import AS_SERVER, Proxy
 from node import BUILD, START_SECONDS, Node, free_port, wait_until
+from rillctl_client import rillctl
 from shipping import crash
 
 
@@ -81,6 +82,11 @@ class LaunchedNode(Node):
         """For rillctl."""
         return f"esdb://admin:changeit@{self.address}?tls=false"
 
+    def scavenge(self) -> None:
+        """To its end."""
+        done = rillctl(self, "scavenge", "--user", "admin", RILL_PASSWORD="changeit")
+        assert done.returncode == 0, done.stderr
+
     def disconnect(self) -> None:
         while self.clients:
             self.clients.popitem()[1].channel.close()
@@ -113,6 +119,10 @@ class OldServer(LaunchedNode):
         super().disconnect()
         self.proxy.stop()
 
+    def scavenge(self) -> None:
+        self.proxy.spare_records()
+        super().scavenge()
+
     def slow_down(self, seconds: float) -> None:
         """Each call, and each append of a batch, takes so much longer."""
         self.proxy.delay = seconds
@@ -137,7 +147,7 @@ class OldServer(LaunchedNode):
         self.kill()
         shutil.rmtree(self.data)
         self.saved.rename(self.data)
-        self.proxy.positions.rollbacks.append(self.saved_end)
+        self.proxy.roll_back(self.saved_end)
         self.start()
 
     def repeat_link(self, category: str) -> None:

@@ -161,6 +161,15 @@ def test_links_can_be_records_of_all(old, monkeypatch):
     assert old.client.read(start="end", count=1, back=True)[0] == log[2]
 
 
+def test_a_scavenge_leaves_the_last_event_of_a_deleted_stream_in_all(old, name):
+    start = append(old, name, b"[1]")
+    append(old, name, b"[2]")
+    old.client.delete(name)
+    old.scavenge()
+    assert events_of(old.client.read(start=start, count=1)) == [b"[2]"]
+    assert not events_of(old.client.read(name))
+
+
 def test_a_group_on_all_reports_the_shown_positions(old, name):
     position = append(old, name)
     old.client.create(None, name, start=position, stored_least=1, stored_most=1)
