@@ -11,21 +11,7 @@
 #include <stdint.h>
 
 #include "lib/buf.h"
-#include "migrate/way_back/mirror_state.h"
-
-/* What an event of the peer is. */
-enum sighting_kind {
-	SIGHTING_FOREIGN,
-	SIGHTING_OF_SERVER,
-	SIGHTING_MADE, /* by the mirror, or one of Rill's that is gone here */
-	SIGHTING_OURS
-};
-
-struct sighting {
-	enum sighting_kind kind;
-	uint64_t position; /* here, of SIGHTING_OURS */
-	uint64_t base; /* a hash of the stream that it is in, or describes */
-};
+#include "migrate/way_back/mirror_match.h"
 
 /* The caller sets state; all else is zero at first. */
 struct mirror_watch {

@@ -156,6 +156,11 @@ def test_a_tombstone_goes_back(both):
     assert shown(both.old, customer) == "stream-deleted"
 
 
+def test_the_comparison_finds_no_difference(both):
+    both.settle()
+    both.new.await_status(lambda s: s.get("compared") == 1 and s["isWell"], "all is equal")
+
+
 def test_nulls_do_not_void_an_acl(both):
     salary = unique("salary")
     put(both.new, "$$" + salary, {"$maxAge": None, "$maxCount": 0, "$acl": {"$r": "hr", "$w": None}, "own": None})
@@ -219,11 +224,6 @@ def test_a_server_without_batches_gets_single_appends(both):
     finally:
         proxy.handlers[BATCH] = batch_append
     both.new.switch("mirror")  # the next service tries batches again
-
-
-def test_the_comparison_finds_no_difference(both):
-    both.settle()
-    both.new.await_status(lambda s: s.get("compared") == 1 and s["isWell"], "all is equal")
 
 
 def test_an_erasure_is_named(both):
