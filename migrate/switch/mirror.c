@@ -134,7 +134,8 @@ print_outcome(const struct switch_session *s, struct mirror *m)
 	       "`rillctl switch status` shows its lag and any difference\n",
 	    s->state.peer);
 	if (mirror_is_caught_up(m) &&
-	    mirror_list_losses(m, &lines, &losses) == ERR_OK && lines.n > 0) {
+	    mirror_list_losses(m, &lines, &losses) == ERR_OK && lines.n > 0 &&
+	    !buf_failed(&lines)) {
 		puts("\nnot all could go back:");
 		ctl_text_print_lines(stdout, buf_slice(&lines));
 	}

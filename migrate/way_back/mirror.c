@@ -68,7 +68,8 @@ name_peer(const struct ctl_address *a)
 
 	for (i = 0; i < a->n; i++)
 		buf_printf(&text, "%s%s", i > 0 ? "," : "", a->nodes[i]);
-	name = xstrndup(text.n > 0 ? text.p : "", text.n);
+	name = text.n == 0 || buf_failed(&text) ? xstrdup("")
+						: xstrndup(text.p, text.n);
 	buf_fini(&text);
 	return name;
 }

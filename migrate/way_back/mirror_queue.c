@@ -30,6 +30,7 @@ mirror_queue_free(struct mirror_queue **q)
 		return;
 	page_free(&(*q)->texts);
 	json_decref((*q)->renumbered);
+	buf_fini(&(*q)->draft);
 	buf_fini(&(*q)->conflicts);
 	buf_fini(&(*q)->refusals);
 	free(*q);

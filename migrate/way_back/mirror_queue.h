@@ -15,6 +15,7 @@
 struct mirror_queue {
 	struct mirror_state *state;
 	struct page *texts; /* for events that are rewritten, until a flush */
+	struct buf draft;   /* of such a text */
 	uint64_t commit;    /* the peer's position of the last append */
 	struct json_t *renumbered; /* such streams, as keys */
 

@@ -66,18 +66,24 @@ ask_last_number(struct mirror_queue *q, struct slice stream, int64_t *last)
 			 peer_last_number(&q->state->peer, stream, last));
 }
 
-/* The text becomes the event's data until the next flush, and is freed. */
-static enum err
-set_data(struct mirror_queue *q, struct event *ev, struct buf *text)
+static struct buf *
+begin_data(struct mirror_queue *q)
 {
-	enum err e = buf_error(text);
+	buf_reset(&q->draft);
+	return &q->draft;
+}
+
+/* What was printed there becomes the event's data, until the next flush. */
+static enum err
+set_data(struct mirror_queue *q, struct event *ev)
+{
+	enum err e = buf_error(&q->draft);
 
 	if (e == ERR_OK)
-		e = page_copy(q->texts, buf_slice(text), &ev->data);
+		e = page_copy(q->texts, buf_slice(&q->draft), &ev->data);
 	if (e != ERR_OK)
 		snprintf(q->state->why, sizeof(q->state->why), "out of memory");
 	ev->flags = AS_JSON;
-	buf_fini(text);
 	return e;
 }
 
@@ -112,17 +118,15 @@ close_stream(
 		(is_deleted || theirs.settings.truncate_before < hidden),
 	    .truncate_before = hidden};
 	struct event ev = make_event(it, "$metadata", theirs.event.number + 1);
-	struct buf text = {0};
+	struct buf *text = begin_data(q);
 
 	if (theirs.settings.acl.n == 0 && (c.sets_truncation || !is_deleted))
 		c.acl = it->late_acl;
-	mirror_print_metadata(&text, theirs.document, &c);
+	mirror_print_metadata(text, theirs.document, &c);
 	event_page_fini(&theirs.page);
-	if (e != ERR_OK || (c.acl.n == 0 && !c.sets_truncation)) {
-		buf_fini(&text);
+	if (e != ERR_OK || (c.acl.n == 0 && !c.sets_truncation))
 		return e == ERR_DELETED ? ERR_OK : e;
-	}
-	if ((e = set_data(q, &ev, &text)) == ERR_OK &&
+	if ((e = set_data(q, &ev)) == ERR_OK &&
 	    (e = mirror_queue_add(q, meta, &ev)) == ERR_OK)
 		e = mirror_queue_flush(q);
 	return e == ERR_OK && is_deleted ? close_stream(q, it, hidden) : e;
@@ -274,7 +278,7 @@ notify(
     struct mirror_queue *q, const struct mirror_item *it, struct slice stream)
 {
 	const struct slice notifications = slice_str(MIRROR_NOTIFICATIONS);
-	struct buf text = {0};
+	struct buf *text = begin_data(q);
 	struct event ev;
 	int64_t last;
 	enum err e = mirror_queue_flush(q);
@@ -283,10 +287,10 @@ notify(
 	    (e = ask_last_number(q, notifications, &last)) != ERR_OK)
 		return e;
 	ev = make_event(it, "$PasswordChanged", last + 1);
-	buf_add_str(&text, "{\"loginName\":");
-	json_quote(&text, slice_from(stream, strlen(NAME_OF_ACCOUNTS)));
-	buf_add_char(&text, '}');
-	e = set_data(q, &ev, &text);
+	buf_add_str(text, "{\"loginName\":");
+	json_quote(text, slice_from(stream, strlen(NAME_OF_ACCOUNTS)));
+	buf_add_char(text, '}');
+	e = set_data(q, &ev);
 	return e == ERR_OK ? mirror_queue_add(q, notifications, &ev) : e;
 }
 
@@ -302,7 +306,7 @@ add_hash(struct mirror_queue *q, const struct mirror_item *it,
 	    slice_from(it->stream, strlen(NAME_OF_ACCOUNTS));
 	char hash[ACCOUNT_HASH_SIZE], unknown[GUID_TEXT_LEN + 1];
 	struct account *a = NULL, *old = NULL, changed;
-	struct buf text = {0};
+	struct buf *text = begin_data(q);
 	struct guid secret;
 
 	if (account_record_has_kurrentdb_hash(ev->data) ||
@@ -322,10 +326,10 @@ add_hash(struct mirror_queue *q, const struct mirror_item *it,
 			    : unknown));
 		changed.kurrentdb_hash = slice_str(hash);
 	}
-	account_print(&text, &changed);
+	account_print(text, &changed);
 	account_free(&a);
 	account_free(&old);
-	return set_data(q, ev, &text);
+	return set_data(q, ev);
 }
 
 static enum err
@@ -334,12 +338,11 @@ clean_settings(struct mirror_queue *q, struct event *ev)
 	const struct document_changes c = {
 	    .is_peer_closed = q->state->rules.is_peer_closed};
 	struct json_fault fault;
-	struct buf text = {0};
+	struct buf *text = begin_data(q);
 
 	if (defaults_check(ev->data, &fault) &&
-	    mirror_print_settings(&text, ev->data, &c))
-		return set_data(q, ev, &text);
-	buf_fini(&text);
+	    mirror_print_settings(text, ev->data, &c))
+		return set_data(q, ev);
 	return ERR_OK;
 }
 
@@ -420,7 +423,7 @@ queue_metadata(struct mirror_queue *q, const struct mirror_item *it,
 		peer_event_size(&it->event) > q->state->rules.max_event_bytes};
 	struct event ev = it->event;
 	struct json_fault fault;
-	struct buf text = {0};
+	struct buf *text = begin_data(q);
 	struct settings ours;
 	const bool is_valid = settings_read(&ours, &ev, &fault) &&
 			      (ev.flags & EVENT_IGNORED) == 0;
@@ -438,12 +441,11 @@ queue_metadata(struct mirror_queue *q, const struct mirror_item *it,
 	if (c.drops_own_members)
 		ev.metadata.n = 0;
 	if (mirror_print_metadata(
-		&text, slice(ev.data.p, is_valid * ev.data.n), &c) ||
+		text, slice(ev.data.p, is_valid * ev.data.n), &c) ||
 	    c.drops_own_members)
-		e = set_data(q, &ev, &text);
+		e = set_data(q, &ev);
 	else if (is_valid && ev.data.n > 0)
 		ev.flags = AS_JSON;
-	buf_fini(&text);
 	ev.number = theirs->event.number + 1;
 	return e == ERR_OK ? mirror_queue_add(q, it->stream, &ev) : e;
 }

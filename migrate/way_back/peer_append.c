@@ -219,6 +219,8 @@ peer_append(struct peer *p, struct peer_append *a)
 	a->outcome = buf_failed(&body)
 			 ? ERR_BUSY
 			 : refine_error(p, rpc_call_stream(p->http, &p->call));
+	if (buf_failed(&text))
+		a->outcome = ERR_UNAVAILABLE;
 	if (a->outcome == ERR_OK)
 		read_append_answer(a, buf_slice(&text));
 	if (a->outcome != ERR_OK && p->call.why[0] == '\0')

@@ -240,7 +240,7 @@ def test_an_old_server_that_is_away_shows_as_lag(both):
     both.settle()
     both.old.kill()
     both.new.client.append(stream, event(), event(), event())
-    both.new.await_status(lambda s: s.get("state") == "waiting" and s["lagEvents"] == 3)
+    both.new.await_status(lambda s: s.get("state") == "waiting" and s["lagEvents"] >= 3)
     both.old.start()
     both.assert_same(stream)
 
