@@ -82,6 +82,8 @@ is_output(const struct event *ev)
 	if (ev->metadata.n == 0 || !json_parse(&all, ev->metadata, NULL) ||
 	    all.kind != JSON_KIND_OBJECT)
 		return false;
+	if (json_member(all, "$projection").kind == JSON_KIND_STRING)
+		return true;
 	stamp = json_member(all, "$v");
 	if (stamp.kind != JSON_KIND_STRING)
 		return false;
