@@ -71,8 +71,8 @@ refuse_pass(struct control_client *cl, const struct agent *c, enum err e)
 	if (e == ERR_READ_ONLY) {
 		read_only_explain(&text, c->store);
 		snprintf(why, sizeof(why), "%.*s", (int)text.n, text.p);
+		control_refuse(cl, e, buf_failed(&text) ? err_text(e) : why);
 		buf_fini(&text);
-		control_refuse(cl, e, why);
 	} else if (e == ERR_NOT_MASTER) {
 		control_refuse(cl, e,
 		    "This node is not the master: send this to the master.");

@@ -118,9 +118,6 @@ print_comparison(struct migration *m)
 	if (e == ERR_OK)
 		e = rill_indexes_compare(
 		    &m->context, &m->selection, &m->differ);
-	if (!verifier_is_done(m->verifier))
-		puts("Some events copied by earlier runs were not compared; to "
-		     "compare them all, run --verify without --follow.");
 	return m->differ == 0 ? e : ERR_INVALID;
 }
 

@@ -276,8 +276,8 @@ const struct ctl_command ctl_syntax_commands[] = {
     {"switch", "choose", "FOLDER...", "say which member's folder to move", 0,
 	ctl_switch_choose, NULL},
     {"switch", "settings", "[KURRENTDB_CONF]",
-	"write rill.json from its settings",
-	TAKES_CONFIG | TAKES_DRY_RUN | TAKES_FORCE, ctl_switch_settings, NULL},
+	"write rill.json from its settings", TAKES_CONFIG | TAKES_DRY_RUN,
+	ctl_switch_settings, NULL},
     {"switch", "run", "", NULL, TAKES_CONFIG, ctl_switch, NULL},
     {.name = NULL},
 };

@@ -510,8 +510,9 @@ void
 account_hash_for_kurrentdb(char out[ACCOUNT_HASH_SIZE], struct slice password)
 {
 	uint8_t salt[SALT_SIZE], hash[SHA1_DIGEST_SIZE];
-	char *end = stpcpy(out, KIND_OF_OTHERS);
+	char *end = out + strlen(KIND_OF_OTHERS);
 
+	memcpy(out, KIND_OF_OTHERS, sizeof(KIND_OF_OTHERS));
 	arc4random_buf(salt, sizeof(salt));
 	pbkdf2_hmac_sha1(password.n, (const uint8_t *)password.p, ROUNDS,
 	    sizeof(salt), salt, sizeof(hash), hash);

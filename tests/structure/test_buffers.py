@@ -15,6 +15,7 @@ TOLD_OTHERWISE = {
     ("lib/javascript/value.c", "copy_unescaped", "b"): "js_take_string()",
     ("lib/jsonpath/document.c", "jsonpath_load", "text"): "take_string()",
     ("lib/jsonpath/document.c", "load_long_number", "b"): "take_string()",
+    ("migrate/sources/lookup.c", "read_by_http", "text"): "ctl_http_call()",
     ("rillctl/commands/find.c", "fetch_by_id", "text"): "fetch_json()",
     ("rillctl/commands/find.c", "fetch_document", "text"): "fetch_json()",
     ("store/index/user/lookup.c", "take_value", "unquoted"): "take_quoted()",

@@ -14,6 +14,7 @@ EXEMPT = {
     "launcher/config_files.c": "a link",
     "launcher/move/copy.c": "a move's report",
     "launcher/run_lock.c": "its lock",
+    "launcher/service_config.c": "the services' settings",
     "launcher/supervisor.c": "sockets",
     "lib/bucket/folder.c": "objects, for bucket_delete() and conditional writes",
     "lib/files/ballast.c": "the ballast",
