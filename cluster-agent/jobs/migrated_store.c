@@ -129,7 +129,7 @@ advise_on_change(const struct conf *conf, const struct since_move *s)
 		    dir, dir, dir);
 		log_error("move",
 		    "then start KurrentDB, copy the events from position "
-		    "%" PRIu64 " on to it (\"Going back\" in moving-in.md), "
+		    "%" PRIu64 " on to it with `rillctl switch back`, "
 		    "stop both, and start this node, which moves in again",
 		    s->move.end);
 	}
