@@ -41,6 +41,17 @@ with Volume(pathlib.Path(sys.argv[1])) as volume:
     inside chmod 700 "$1"
 }
 
+write_kurrentdbs_settings() {
+    start_unit certificate "rill --db $db --dev --port 2120 --tcp off"
+    within 60 gives KurrentDB https://localhost:2120/streams/order-1/0
+    inside systemctl stop certificate
+    inside install -d -m 700 -o kurrent /etc/kurrentdb
+    inside cp -a "$db/rill/certificates" /etc/kurrentdb/certs
+    printf '%s\n' "Db: $db" 'RunProjections: All' 'CertificateFile: /etc/kurrentdb/certs/node.crt' \
+        'CertificatePrivateKeyFile: /etc/kurrentdb/certs/node.key' \
+        'TrustedRootCertificatesPath: /etc/kurrentdb/certs' >"$machine/root/etc/kurrentdb/kurrentdb.conf"
+}
+
 gives() { # PATTERN URL [PASSWORD]
     inside curl -s --fail --max-time 30 --cacert "$db/rill/certificates/ca.crt" \
         -u "admin:${3-changeit}" -H 'Accept: application/json' "$2" >"$machine/answer" &&
@@ -117,9 +128,22 @@ start_empty_node() {
 try_copying_folder() {
     echo "== from the folder into the package's node"
     start_empty_node
+    claim "rillctl reads the member's folder" type_printed docs/moving-in.md 'sudo rillctl switch choose'
     claim "the manual's commands succeed" \
         type_printed docs/moving-in.md 'sudo rillctl migrate'
     claim "the node serves the event" has_event http://127.0.0.1:2113
+}
+
+# The certificate and its key are closed to Rill's users.
+try_kurrentdbs_settings() {
+    echo "== the package's node with KurrentDB's settings"
+    write_kurrentdbs_settings
+    claim "rillctl writes them" type_printed docs/moving-in.md 'sudo rillctl switch settings'
+    type_printed docs/moving-in.md 'sudo systemctl restart'
+    claim "the node serves the event over TLS" has_event https://localhost:2113
+    claim "and has no problem" within 60 inside rillctl status --check
+    inside mv /etc/rill/rill.json{.before-switch,}
+    inside mv /etc/default/rill-gateway{.before-switch,}
 }
 
 # Another Rill plays the old server.
@@ -132,9 +156,14 @@ try_copying_server() {
     claim "the old server has the event" has_event https://old:2113
     inside install -m 644 "$db/rill/certificates/ca.crt" /usr/local/share/ca-certificates
     inside update-ca-certificates >/dev/null 2>&1
-    command=$(printed README.md 'rillctl migrate')
+    command=$(printed README.md 'rillctl switch follow')
     claim "the README's command succeeds" type_as_root "RILL_PASSWORD=changeit $command"
-    claim "the node serves the event" has_event http://127.0.0.1:2113
+    claim "the service follows" has_event http://127.0.0.1:2113
+    claim "the switch succeeds" type_printed docs/moving-in.md 'sudo rillctl switch over'
+    claim "the node takes an event" inside curl -s --fail -u admin:changeit -d '{"from":"Rill"}' \
+        -H 'ES-EventType: tried' -H 'Content-Type: application/json' http://127.0.0.1:2113/streams/order-1
+    claim "the service mirrors it" within 60 gives Rill https://old:2113/streams/order-1/1
+    claim "turning back succeeds" type_printed docs/way-back.md 'sudo rillctl switch back'
 }
 
 clean_up() {
@@ -150,5 +179,6 @@ try_alone
 [[ ! -d $source_folder/../shared ]] || try_real_folder
 try_three
 try_copying_folder
+try_kurrentdbs_settings
 try_copying_server
 claim "nothing has failed" nothing_failed
