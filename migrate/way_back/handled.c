@@ -21,6 +21,8 @@
 /* Of these types, a link names a stream and the number of its metadata. */
 #define SYSTEM_TYPES "$et-$"
 
+#define CATEGORIES "$ce-"
+
 static struct json_value
 metadata_member(const struct event *ev, const char *name)
 {
@@ -135,6 +137,7 @@ open_feed(struct txn *tx, void *arg)
 		return find_settled(tx, h);
 	}
 	pg = page_new();
+	h->followed = json_object();
 	h->kind = group_feed_is_index(&f) ? FEED_INDEX : FEED_STREAM;
 	e = (h->kind == FEED_INDEX ? open_index : open_stream)(h, &f, pg);
 	page_free(&pg);
@@ -152,7 +155,8 @@ void
 handled_close(struct handled *h)
 {
 	json_decref(h->causes);
-	h->causes = NULL;
+	json_decref(h->followed);
+	h->causes = h->followed = NULL;
 }
 
 /*
@@ -206,6 +210,14 @@ judge_output(struct inquiry *q, struct slice stream, const struct event *here)
 	return ERR_OK;
 }
 
+/* The number of a stream's newest entry there that is known to be handled. */
+static int64_t
+followed_until(const struct inquiry *q, struct slice stream)
+{
+	return json_integer_value(
+	    json_object_getn(q->handled->followed, stream.p, stream.n));
+}
+
 /* What never was here, such as output that Rill has not computed, is pending.
  */
 static enum err
@@ -226,6 +238,10 @@ judge_event(struct inquiry *q, struct slice stream, int64_t number)
 	if (handled_is_output(&here))
 		return judge_output(q, stream, &here);
 	judge_position(q, here.position);
+	if (q->handled->kind == FEED_INDEX && q->standing == STANDING_HANDLED &&
+	    q->record->number > followed_until(q, stream))
+		json_object_setn_new_nocheck(q->handled->followed, stream.p,
+		    stream.n, json_integer(q->record->number));
 	if (here.position < q->handled->settled_below)
 		q->standing = STANDING_SETTLED;
 	return ERR_OK;
@@ -248,6 +264,71 @@ judge_system_event(struct inquiry *q, struct slice stream)
 	return e;
 }
 
+/* Its first pending event.  ERR_NO_EVENT: it has none. */
+static enum err
+find_pending(struct inquiry *q, const struct stream_record *r, struct event *ev)
+{
+	const enum err e = tbl_events_find_position(q->tx,
+	    (struct events_range){r->id, r->first, r->last},
+	    q->handled->pending_from, &ev->number);
+
+	return e == ERR_OK ? tbl_events_get(q->tx, q->page, r->id, ev) : e;
+}
+
+/*
+ * Whether a deletion may be pending before all of the stream's pending events.
+ * One that was scavenged may have stood anywhere before what is left.
+ */
+static enum err
+may_begin_with_deletion(struct inquiry *q, struct slice meta, bool *may)
+{
+	struct event ev, first = {.position = UINT64_MAX};
+	struct json_fault fault;
+	struct stream_record r;
+	struct settings s;
+	enum err e = tbl_streams_get(q->tx, name_base(meta), &r);
+
+	*may = false;
+	if (e == ERR_OK && (e = find_pending(q, &r, &ev)) == ERR_OK &&
+	    !handled_is_output(&ev))
+		first = ev;
+	if ((e != ERR_OK && e != ERR_NO_STREAM && e != ERR_NO_EVENT) ||
+	    (e = tbl_streams_get(q->tx, meta, &r)) != ERR_OK)
+		return e;
+	e = find_pending(q, &r, &ev);
+	*may = e == ERR_OK && r.first > 0 && ev.number == r.first;
+	while (e == ERR_OK && !*may && ev.position < first.position) {
+		*may =
+		    settings_read(&s, &ev, &fault) && settings_soft_deleted(&s);
+		ev.number++;
+		page_reset(q->page);
+		e = tbl_events_get(q->tx, q->page, r.id, &ev);
+	}
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
+ * A category's entry for a deletion has a number that may be another here.  But
+ * a stream and its metadata arrive in order: it is handled if a later event is,
+ * and if it follows a pending one, a search goes back to that anyway.
+ */
+static enum err
+judge_deletion(struct inquiry *q, struct slice meta)
+{
+	bool may_be_pending;
+	enum err e = judge_stream(q, meta);
+
+	if (e != ERR_OK || q->standing == STANDING_HANDLED)
+		return e;
+	if (q->record->number < followed_until(q, name_base(meta)))
+		q->standing = STANDING_HANDLED;
+	else if ((e = may_begin_with_deletion(q, meta, &may_be_pending)) ==
+		     ERR_OK &&
+		 !may_be_pending)
+		q->standing = STANDING_UNKNOWN;
+	return e;
+}
+
 /* The entry for a link names that link's target, and in $o its own stream. */
 static enum err
 judge_entry(struct inquiry *q)
@@ -264,6 +345,8 @@ judge_entry(struct inquiry *q)
 	if (!link_parse_leniently(q->record, &number, &stream) || number < 0 ||
 	    stream.n == 0 || stream.n > STREAM_MAX_NAME)
 		return ERR_NO_EVENT;
+	if (name_is_meta(stream) && slice_starts(q->handled->feed, CATEGORIES))
+		return judge_deletion(q, stream);
 	if (name_is_system(stream))
 		return judge_stream(q, stream);
 	if (slice_starts(q->handled->feed, SYSTEM_TYPES) &&

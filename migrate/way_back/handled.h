@@ -49,6 +49,9 @@ struct handled {
 	uint64_t pending_from; /* a position; not of FEED_STREAM, FEED_OUTPUT */
 	uint64_t settled_below; /* likewise; of FEED_OUTPUT, a number */
 	struct json_t *causes;  /* of FEED_OUTPUT: their newest numbers */
+
+	/* Of FEED_INDEX: by stream, its newest handled entry there so far. */
+	struct json_t *followed;
 };
 
 /*
@@ -59,8 +62,9 @@ enum err handled_open(struct handled *);
 void handled_close(struct handled *);
 
 /*
- * Fill in the standing of each record in a page of the old server's feed, whose
- * links are not resolved.  Returns what transaction_read() does.
+ * Fill in the standing of each record in a page of the old server's feed, the
+ * newest first, whose links are not resolved.  Returns what transaction_read()
+ * does.
  */
 enum err handled_judge(
     const struct handled *, const struct event_page *, enum standing *);

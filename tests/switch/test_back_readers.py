@@ -112,6 +112,14 @@ def test_a_deletion_that_is_pending_is_not_missed(old, new, category):
     assert translate(new, old, f"$ce-{category}/1") == "0"
 
 
+def test_an_old_deletion_does_not_hold_a_reader_back(old, new, category):
+    for server in new, old:
+        for ids in "a", "bcad", "efa":  # the deletions are entries 1, 6 and 10
+            write(server, category, ids)
+            server.client.delete(f"{category}-a")
+    assert [int(translate(new, old, f"$ce-{category}/{n}")) for n in (0, 3, 5, 8, 9, 10)] == [0, 3, 5, 8, 9, 10]
+
+
 def test_a_projections_stream_goes_by_causes(old, new, name):
     append(new, name, *(output(cause, {"$projection": "p"}) for cause in "abcd"))
     append(old, name, *(output(cause, {}) for cause in "acbd"))
