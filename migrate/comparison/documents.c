@@ -6,6 +6,7 @@
 
 #include "migrate/comparison/documents.h"
 #include "migrate/selection.h"
+#include "migrate/way_back/mirror_documents.h"
 #include "store/events/event_record.h"
 
 /* What is no object, or was ignored, says nothing. */
@@ -34,6 +35,15 @@ drop_nulls(json_t *object)
 		if (json_is_null(value))
 			json_object_del(object, key);
 	}
+}
+
+static void
+drop_unless_within(json_t *object, const char *key, int64_t most)
+{
+	const json_int_t n = json_integer_value(json_object_get(object, key));
+
+	if (n < 1 || n > most)
+		json_object_del(object, key);
 }
 
 /* One role or an array of them, as the keys of an object. */
@@ -76,6 +86,9 @@ parse_metadata(const struct event *ev, int64_t first_shown)
 	json_t *all = parse(ev);
 
 	drop_nulls(all);
+	drop_unless_within(all, "$maxCount", INT64_MAX);
+	drop_unless_within(all, "$maxAge", MIRROR_MAX_SECONDS);
+	drop_unless_within(all, "$cacheControl", MIRROR_MAX_SECONDS);
 	normalize_acl(json_object_get(all, "$acl"));
 	normalize_acl(json_object_get(all, "$userStreamAcl"));
 	normalize_acl(json_object_get(all, "$systemStreamAcl"));

@@ -12,8 +12,8 @@ struct event;
 
 /*
  * For metadata or $settings; NULL: there is none.  A $tb up to first_shown
- * hides nothing more.  A null counts as not given, and a list that --closed has
- * changed as the original.
+ * hides nothing more.  A null or a number out of range counts as not given, and
+ * a list that --closed has changed as the original.
  */
 bool documents_same_metadata(
     const struct event *, const struct event *, int64_t first_shown);

@@ -17,6 +17,7 @@
 #include "store/access/defaults.h"
 #include "store/access/policies.h"
 #include "store/bdb/segments/event_log.h"
+#include "store/bdb/tables/all.h"
 #include "store/bdb/tables/move.h"
 #include "store/bdb/tables/switchover.h"
 #include "store/read/stream.h"
@@ -26,7 +27,9 @@
 #define FRESH_MS   20   /* a look at the peer that is younger is not repeated */
 #define CONFIRM_MS 5000 /* until the peer's $all shows what it has answered */
 #define RETRY_MS   10
-#define LAG_SAMPLE 256
+
+#define LAG_PARTS  16
+#define LAG_SAMPLE 256 /* events of each part */
 
 struct mirror {
 	struct mirror_state state;
@@ -438,40 +441,65 @@ mirror_rules(const struct mirror *m)
 }
 
 /*
- * Positions count events, except those of a move, which are offsets in another
- * log.  There a sample says how far apart they are.
+ * Add the events of a range, as if all were as far apart as the first ones.
+ * Whatever is unused at either end does not count.
  */
+static enum err
+estimate_part(struct txn *tx, uint64_t from, uint64_t end, uint64_t *events)
+{
+	struct all_row rows[LAG_SAMPLE], last;
+	size_t n = LAG_SAMPLE, one = 1;
+	enum err e = tbl_all_read(tx, from, rows, &n);
+
+	while (e == ERR_OK && n > 0 && rows[n - 1].position >= end)
+		n--;
+	if (e != ERR_OK)
+		return e;
+	*events += n;
+	if (n == LAG_SAMPLE &&
+	    (e = tbl_all_read_back(tx, end, &last, &one)) == ERR_OK && one > 0)
+		*events +=
+		    (last.position - rows[n - 1].position) /
+		    ((rows[n - 1].position - rows[0].position) / (n - 1));
+	return e;
+}
+
+/* A jump of the positions is either smaller than a part, or ends one. */
+static enum err
+estimate_range(struct txn *tx, uint64_t from, uint64_t end, uint64_t *events)
+{
+	const uint64_t part = MAX((end - from) / LAG_PARTS + 1, LAG_SAMPLE);
+	enum err e = ERR_OK;
+
+	for (; e == ERR_OK && from < end; from += part)
+		e = estimate_part(tx, from, MIN(from + part, end), events);
+	return e;
+}
+
+/* Positions count events, except those of a move: offsets in another log. */
 enum err
 mirror_measure_lag(struct txn *tx, void *arg)
 {
 	struct mirror_lag *lag = arg;
-	uint64_t at = lag->position, first = 0, end, n;
+	uint64_t first, moved, end;
 	struct block_record r;
 	struct move move;
 	enum err e = stream_end(tx, &end);
 
 	lag->events = 0;
 	lag->ms = 0;
-	for (n = 0; e == ERR_OK && n < LAG_SAMPLE &&
-		    (e = event_log_next(tx, at, &r)) == ERR_OK &&
-		    block_record_position(&r) < end;
-	     lag->events = ++n) {
-		at = block_record_position(&r) + 1;
-		if (n > 0)
-			continue;
-		first = at - 1;
-		lag->ms = MAX(0, clock_now_ticks() -
-				     event_created((const void *)r.event.p)) /
-			  (CLOCK_TICKS_PER_S / 1000);
-	}
-	if (n < LAG_SAMPLE ||
-	    ((e = tbl_move_get(tx, &move)) != ERR_OK && e != ERR_NO_EVENT))
+	if (e != ERR_OK ||
+	    (e = event_log_next(tx, lag->position, &r)) != ERR_OK ||
+	    (first = block_record_position(&r)) >= end)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
-	if (at < move.end)
-		lag->events += (move.end - at) / ((at - first) / LAG_SAMPLE);
-	if ((e = event_log_next(tx, MAX(at, move.end), &r)) == ERR_OK)
-		lag->events += end - MIN(end, block_record_position(&r));
-	return e == ERR_NO_EVENT ? ERR_OK : e;
+	lag->ms =
+	    MAX(0, clock_now_ticks() - event_created((const void *)r.event.p)) /
+	    (CLOCK_TICKS_PER_S / 1000);
+	if ((e = tbl_move_get(tx, &move)) != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	moved = MIN(MAX(first, move.end), end);
+	e = estimate_range(tx, first, moved, &lag->events);
+	return e == ERR_OK ? estimate_range(tx, moved, end, &lag->events) : e;
 }
 
 static void

@@ -6,15 +6,13 @@
 #include "migrate/selection.h"
 #include "migrate/way_back/mirror_documents.h"
 
-#define MAX_SECONDS INT64_C(922337203685) /* of .NET's TimeSpan */
-
 static const struct number {
 	const char *name;
 	int64_t least, most;
 } numbers[] = {
     {"$maxCount", 1, INT64_MAX},
-    {"$maxAge", 1, MAX_SECONDS},
-    {"$cacheControl", 1, MAX_SECONDS},
+    {"$maxAge", 1, MIRROR_MAX_SECONDS},
+    {"$cacheControl", 1, MIRROR_MAX_SECONDS},
     {"$tb", 0, INT64_MAX},
 };
 

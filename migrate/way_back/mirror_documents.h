@@ -13,6 +13,8 @@
 
 #include "lib/buf.h"
 
+#define MIRROR_MAX_SECONDS INT64_C(922337203685) /* of .NET's TimeSpan */
+
 /* All zero: none. */
 struct document_changes {
 	bool is_peer_closed; /* $all is written in place of $accounts */

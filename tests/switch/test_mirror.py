@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import uuid
 
@@ -168,6 +169,21 @@ def test_nulls_do_not_void_an_acl(both):
     both.settle()
     assert newest(both.old, "$$" + salary) == {"$acl": {"$r": "hr"}, "own": None}
     assert not may_read(both.old, salary)
+
+
+def test_numbers_that_are_left_out_are_no_difference(old, new):
+    put(new, "$$order-1", {"$maxCount": 0, "$maxAge": 922337203686, "$cacheControl": 0, "own": 0})
+    new.client.append("order-1", event())
+    new.switch("back", old.url)
+    assert newest(old, "$$order-1") == {"own": 0}
+
+
+def test_the_lag_does_not_count_a_jump_of_positions(old, new, start_server):
+    old.client.append("order-1", *(event() for _ in range(400)))
+    new.switch("over", old.url, "--no-way-back")
+    new.client.append("order-1", *(event() for _ in range(300)))
+    report = new.switch("back", start_server(OldServer).url, "--dry-run")
+    assert 700 <= int(re.search(r"send about (\d+) events", report)[1]) < 800
 
 
 def test_nulls_do_not_void_settings(both):
