@@ -17,6 +17,7 @@
 #include "launcher/service_config.h"
 #include "lib/array_size.h"
 #include "lib/config/conf.h"
+#include "lib/config/settings.h"
 #include "lib/config/tls.h"
 #include "lib/encoding.h"
 #include "lib/files/files.h"
@@ -27,6 +28,8 @@
 
 /* Added to the name of a file as it was before the first run. */
 #define EARLIER ".before-switch"
+
+#define AUTHORITIES "kurrentdb-authorities"
 
 #define MAX_FILES 256
 
@@ -146,7 +149,7 @@ adopt_files(struct service_config *c)
 
 	adopt_tls_file(c, "certificate_file", "kurrentdb-certificate");
 	adopt_tls_file(c, "key_file", "kurrentdb-key");
-	adopt_tls_file(c, "ca_file", "kurrentdb-authorities");
+	adopt_tls_file(c, "ca_file", AUTHORITIES);
 	adopt_secret(c, json_object_get(settings, "tls"), "password_file",
 	    describe_secret("kurrentdb-key.password",
 		password != NULL ? password : getenv(CONF_TLS_PASSWORD),
@@ -266,6 +269,36 @@ load_current(const char *path)
 	return current;
 }
 
+/* What an earlier run may have set, and this one does not, is as at first. */
+static void
+undo_earlier_run(const struct plan *p, json_t *current)
+{
+	const char *path = arena_printf("%s" EARLIER, p->written_config);
+	const struct conf_member *m;
+	json_t *first, *was, *is;
+
+	if (!files_may_exist(path))
+		return;
+	first = load_current(path);
+	for (m = conf_settings; m->name != NULL; m++) {
+		was = json_object_get(first, m->name);
+		is = json_object_get(current, m->name);
+		if (m->kurrentdb_names == NULL || is == NULL ||
+		    json_equal(is, was) || strcmp(m->name, "data") == 0 ||
+		    json_object_get(p->settings, m->name) != NULL)
+			continue;
+		console_print(
+		    "KurrentDB's settings do not set \"%s\", so it is "
+		    "as in %s again",
+		    m->name, path);
+		if (was != NULL)
+			json_object_set(current, m->name, was);
+		else
+			json_object_del(current, m->name);
+	}
+	json_decref(first);
+}
+
 /* The caller releases it. */
 static json_t *
 merge_settings(const struct plan *p)
@@ -283,6 +316,7 @@ merge_settings(const struct plan *p)
 		    p->written_config, object_text(before, "listen"));
 	/* The services log to the journal, and may write nowhere else. */
 	json_object_del(p->settings, "log_folder");
+	undo_earlier_run(p, merged);
 	json_object_update(merged, p->settings);
 	return merged;
 }
@@ -371,6 +405,25 @@ write_file(const struct service_file *f)
 		console_die("cannot write %s: %s", f->path, strerror(error));
 }
 
+/* A files_each_f.  The whole folder is trusted, so an earlier copy must go. */
+static bool
+remove_if_stale(void *config, const char *name)
+{
+	const struct service_config *c = config;
+	const char *path =
+	    arena_printf("%s/" AUTHORITIES "/%s", c->folder, name);
+	size_t i;
+
+	for (i = 0; i < c->n; i++)
+		if (strcmp(c->files[i].path, path) == 0)
+			return true;
+	if (!c->plan->is_what_if && unlink(path) != 0)
+		console_die("cannot remove %s: %m", path);
+	console_print("%s %s, which KurrentDB's settings do not trust",
+	    c->plan->is_what_if ? "would remove" : "removed", path);
+	return true;
+}
+
 static void
 report_file(const struct service_file *f, bool is_written)
 {
@@ -400,6 +453,11 @@ report_remainder(const struct plan *p)
 	if (!p->wants_connector)
 		console_print("connectors were off; to keep them off, run: "
 			      "systemctl disable --now rill-connector");
+	if (getenv(CONF_ADMIN_PASSWORD) != NULL ||
+	    getenv(CONF_OPS_PASSWORD) != NULL)
+		console_warn("WARNING: the default passwords are not written. "
+			     "Accounts that were moved in keep theirs; for any "
+			     "other, run `sudo rillctl user passwd LOGIN`");
 	if (getenv(CONF_OTLP_HEADERS) != NULL)
 		console_warn(
 		    "WARNING: the headers for OpenTelemetry are not "
@@ -436,6 +494,8 @@ service_config_write(struct plan *p)
 			write_file(&c.files[i]);
 		report_file(&c.files[i], !p->is_what_if);
 	}
+	files_each(
+	    arena_printf("%s/" AUTHORITIES, c.folder), remove_if_stale, &c);
 	report_remainder(p);
 	if (p->is_what_if)
 		return fputs(c.files[c.n - 1].contents.p, stdout) < 0;

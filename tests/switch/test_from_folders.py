@@ -124,6 +124,8 @@ def test_the_node_gets_kurrentdbs_addresses_and_keeps_its_own_folder(machine: Ma
 def test_a_secure_node_needs_none_of_kurrentdbs_files(machine: Machine) -> None:
     (folder := machine.root / "certs").mkdir()
     tls = Authority(folder).section()
+    shutil.copy(tls["ca_file"], folder)
+    shutil.copy(tls["key_file"], folder)
     certificate = Path(tls["certificate_file"]).read_bytes()
     written = machine.settings(
         f"{CLUSTER}CertificateFile: {tls['certificate_file']}\n"
@@ -147,6 +149,29 @@ def test_a_second_run_keeps_the_first_version(machine: Machine) -> None:
     first = machine.config.read_text()
     assert machine.settings(CLUSTER + "Insecure: true\n") == machine.settings(CLUSTER + "Insecure: true\n")
     assert machine.config.with_name("rill.json.before-switch").read_text() == first
+
+
+def test_a_second_run_drops_what_is_no_longer_set(machine: Machine) -> None:
+    assert machine.settings("Insecure: true\nUnsafeDisableFlushToDisk: true\n")["durability"] == "os"
+    assert machine.settings("Insecure: true\n")["durability"] == "disk"
+
+
+def test_a_second_run_trusts_only_its_own_authorities(machine: Machine) -> None:
+    for name in "staging", "production":
+        (folder := machine.root / name).mkdir()
+        tls = Authority(folder).section()
+        shutil.copy(tls["ca_file"], folder / f"{name}.crt")
+        written = machine.settings(
+            f"CertificateFile: {tls['certificate_file']}\nCertificatePrivateKeyFile: {tls['key_file']}\n"
+            f"TrustedRootCertificatesPath: {folder}\n")
+    assert [path.name for path in Path(written["tls"]["ca_file"]).iterdir()] == ["production.crt"]
+
+
+def test_a_default_password_is_not_dropped_in_silence(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> None:
+    environment = {**sanitizers.environment(), "KURRENTDB_DEFAULT_ADMIN_PASSWORD": "hush"}
+    monkeypatch.setattr(sanitizers, "environment", lambda: environment)
+    status, said = machine.translate("DisableTls: true\n")
+    assert status == 0 and "default passwords are not written" in said
 
 
 def test_a_dry_run_prints_the_settings_and_writes_nothing(machine: Machine) -> None:
