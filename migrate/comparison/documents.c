@@ -7,6 +7,7 @@
 #include "migrate/comparison/documents.h"
 #include "migrate/selection.h"
 #include "migrate/way_back/mirror_documents.h"
+#include "migrate/way_back/peer_atom.h"
 #include "store/events/event_record.h"
 
 /* What is no object, or was ignored, says nothing. */
@@ -139,4 +140,24 @@ documents_same_account(const struct event *a, const struct event *b)
 	json_decref(one);
 	json_decref(other);
 	return is_same;
+}
+
+static bool
+is_same_json(struct slice a, struct slice b)
+{
+	return slice_eq(a, b) ||
+	       are_equal(json_loadb(a.p, a.n, JSON_ALLOW_NUL, NULL),
+		   json_loadb(b.p, b.n, JSON_ALLOW_NUL, NULL));
+}
+
+bool
+documents_same_by_atom(
+    const struct event *sent, const struct event *arrived, bool compares_data)
+{
+	return guid_cmp(&sent->id, &arrived->id) == 0 &&
+	       slice_eq(sent->type, arrived->type) &&
+	       (!compares_data || is_same_json(sent->data, arrived->data)) &&
+	       (is_same_json(sent->metadata, arrived->metadata) ||
+		   (arrived->metadata.n == 0 &&
+		       peer_atom_drops_metadata(sent)));
 }

@@ -21,4 +21,11 @@ bool documents_same_metadata(
 /* Passwords are compared only if both have KurrentDB's kind of hash. */
 bool documents_same_account(const struct event *, const struct event *);
 
+/*
+ * Whether the second is what AtomPub makes of the first: its JSON may be
+ * printed anew, and the way back names the metadata that it drops.
+ */
+bool documents_same_by_atom(
+    const struct event *sent, const struct event *arrived, bool compares_data);
+
 #endif

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "lib/clock.h"
+#include "lib/node_client/http.h"
+#include "migrate/comparison/documents.h"
 #include "migrate/comparison/verdicts.h"
 #include "migrate/projections/definitions.h"
 #include "migrate/switch/quiet.h"
@@ -197,6 +199,11 @@ compare_by_number(const struct lookup *l)
 	if (here.number == EVENT_NUMBER_TOMB && scope_is_mirrored(l->scope))
 		return ERR_OK;
 	v->difference.kind = compare_content(l->there, &here);
+	if (v->difference.kind == DIFFERENCE_CONTENT &&
+	    scope_is_mirrored(l->scope) &&
+	    !ctl_http_is_grpc(l->scope->context->http) &&
+	    documents_same_by_atom(&here, there, !l->there->lacks_data))
+		v->difference.kind = DIFFERENCE_NONE;
 	if (scope_is_mirrored(l->scope) && guid_cmp(&here.id, &there->id) != 0)
 		return excuse_stand_in(l, &here);
 	if (v->difference.kind != DIFFERENCE_NONE)

@@ -17,6 +17,7 @@
 #include "migrate/sources/handshake.h"
 #include "migrate/switch/back.h"
 #include "migrate/switch/login.h"
+#include "migrate/switch/own_address.h"
 #include "migrate/switch/session.h"
 #include "migrate/way_back/connectors.h"
 #include "migrate/way_back/groups.h"
@@ -116,6 +117,13 @@ static bool
 is_turning(const struct back *b)
 {
 	return b->session->state.phase == SWITCH_TURNING_BACK;
+}
+
+/* Before version 20: nothing that needs a position there can go back. */
+static bool
+has_grpc(const struct back *b)
+{
+	return b->session->peer.url == NULL;
 }
 
 static enum err
@@ -255,7 +263,7 @@ stop_writers(struct back *b)
 	struct switch_session *s = b->session;
 	enum err e = ERR_OK;
 
-	if (s->state.phase == SWITCH_NONE)
+	if (s->state.phase == SWITCH_NONE && has_grpc(b))
 		e = switch_session_set_phase(s, SWITCH_MIRRORING);
 	if (e == ERR_OK && (e = catch_up(b)) == ERR_OK &&
 	    (e = save_record(b)) == ERR_OK &&
@@ -315,8 +323,9 @@ turn_back(struct back *b)
 		e = send_and_verify(b);
 	if (e != ERR_OK ||
 	    (e = way_back_projections_create(&b->turn)) != ERR_OK ||
-	    (e = way_back_connectors_translate(&b->turn)) != ERR_OK ||
-	    (e = replace_groups(b)) != ERR_OK ||
+	    (has_grpc(b) &&
+		((e = way_back_connectors_translate(&b->turn)) != ERR_OK ||
+		    (e = replace_groups(b)) != ERR_OK)) ||
 	    (needs_mirror(b) &&
 		(e = drain(b)) != ERR_OK) || /* foreign writes */
 	    (e = switch_session_set_phase(b->session, SWITCH_TURNED_BACK)) !=
@@ -324,9 +333,11 @@ turn_back(struct back *b)
 		return e;
 	b->wait_ms = clock_mono_ms() - began_ms;
 	briefing_add(&b->turn.briefing, BRIEFING_TASK,
-	    "translate the checkpoints that readers of $all, of indexes and of "
-	    "projections' output keep themselves, with `rillctl switch back "
-	    "--reader '$all/POSITION'`");
+	    "%s the checkpoints that readers of $all, of indexes and of "
+	    "projections' output keep themselves, %s",
+	    has_grpc(b) ? "translate" : "reset",
+	    has_grpc(b) ? "with `rillctl switch back --reader '$all/POSITION'`"
+			: "to those from before the move");
 	briefing_add(&b->turn.briefing, BRIEFING_TASK,
 	    "start your applications with the address %s", b->peer);
 	printf("turned back; writers have waited %.1f s\n",
@@ -363,9 +374,10 @@ measure_round_trip(struct ctl_http *http)
 {
 	const int64_t began_ms = clock_mono_ms();
 	struct ctl_call call = {0};
-	struct event_page last;
+	struct event_page last = {0};
 
-	rpc_read_last(http, &call, &last, CTL_HTTP_ONCE);
+	if (ctl_http_is_grpc(http))
+		rpc_read_last(http, &call, &last, CTL_HTTP_ONCE);
 	event_page_fini(&last);
 	return clock_mono_ms() - began_ms + 1;
 }
@@ -384,7 +396,8 @@ survey(struct back *b)
 	if ((e = way_back_report(&b->turn, b->mirror)) != ERR_OK ||
 	    (e = way_back_projections_survey(&b->turn)) != ERR_OK ||
 	    (e = way_back_connectors_survey(&b->turn)) != ERR_OK ||
-	    (e = way_back_groups_survey(&b->turn, &groups)) != ERR_OK)
+	    (e = has_grpc(b) ? way_back_groups_survey(&b->turn, &groups)
+			     : way_back_groups_leave(&b->turn)) != ERR_OK)
 		return e;
 	b->wait_ms = MIN(compared.finish_ms, FINISH_MS) +
 		     BASE_CALLS * round_trip_ms +
@@ -431,6 +444,11 @@ run(struct back *b)
 
 	if (e != ERR_OK)
 		return e;
+	if (!has_grpc(b) && switch_has_own_port(b->turn.context.http, &s->peer,
+				b->options->conf))
+		return ctl_text_fail(ERR_INVALID,
+		    "%s is this Rill itself; give the other server's address",
+		    b->peer);
 	b->turn.checkpoints.http = b->turn.context.http;
 	if (b->options->reader != NULL)
 		return checkpoints_print_reader(
@@ -447,6 +465,8 @@ repeat_tasks(struct back *b)
 	enum err e;
 
 	printf("this node has turned back to %s already\n", b->peer);
+	if (!has_grpc(b))
+		return ERR_OK;
 	b->turn.checkpoints.http = b->turn.context.http =
 	    ctl_http_open(&b->session->peer);
 	if ((e = way_back_connectors_translate(&b->turn)) == ERR_OK)
@@ -470,10 +490,10 @@ check_peer(struct back *b)
 		    "no way back is open, so give the old server's address, as "
 		    "in `rillctl switch back esdb://admin@old:2113`");
 	switch_login_name(b->peer, &s->peer);
-	if (s->peer.url != NULL)
+	if (!has_grpc(b) && b->options->reader != NULL)
 		return ctl_text_fail(false,
-		    "the way back needs gRPC, and so version 20 or later: give "
-		    "the server as esdb://HOST:PORT");
+		    "--reader needs gRPC, and so version 20 or later: give the "
+		    "server as esdb://HOST:PORT");
 	if (s->is_peer_given && s->state.phase != SWITCH_NONE &&
 	    b->options->reader == NULL && strcmp(b->peer, s->state.peer) != 0)
 		return ctl_text_fail(false,
@@ -490,10 +510,10 @@ advise(const struct back *b)
 		ctl_text_fail(0,
 		    "this node refuses writes.  To go on, repeat `rillctl "
 		    "switch back`, with --force if applications already use "
-		    "the old server.  To take writes here again, run `rillctl "
-		    "switch mirror`, or `rillctl switch finish --force` to "
-		    "give "
-		    "up the way back");
+		    "the old server.  To take writes here again, run %s",
+		    has_grpc(b) ? "`rillctl switch mirror`, or `rillctl switch "
+				  "finish --force` to give up the way back"
+				: "`rillctl switch finish --force`");
 	else if (b->session->state.phase == SWITCH_MIRRORING)
 		ctl_text_fail(0, "this node still takes writes");
 }

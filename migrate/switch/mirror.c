@@ -106,6 +106,12 @@ check_request(struct switch_session *s)
 		    s->state.peer);
 	if (!s->has_peer)
 		return ctl_text_fail(EX_USAGE, "TARGET is missing");
+	if (s->peer.url != NULL)
+		return ctl_text_fail(EX_DATAERR,
+		    "a mirror needs gRPC, and so version 20 or later: give an "
+		    "address such as esdb://admin@old:2113.  For an earlier "
+		    "version, `rillctl switch back %s` copies once",
+		    s->peer.url);
 	return ctl_http_exit(switch_session_check_phase(s, SWITCH_MIRRORING));
 }
 

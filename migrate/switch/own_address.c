@@ -79,15 +79,24 @@ has_own_port(const struct ctl_address *a, const char *url)
  * the port that is meant for Rill, but it does not have Rill's routes.
  */
 bool
+switch_has_own_port(
+    struct ctl_http *http, const struct ctl_address *a, const struct conf *conf)
+{
+	struct ctl_call call = {.path = "/switch", .seconds = PROBE_SECONDS};
+
+	return has_own_port(a, conf->url) &&
+	       ctl_http_call(http, &call) == ERR_OK;
+}
+
+bool
 switch_is_own_address(
     const struct migration *m, const struct migrate_event *first)
 {
-	struct ctl_call call = {.path = "/switch", .seconds = PROBE_SECONDS};
 	struct event_line line;
 
 	if (m->checkpoint.earlier[0] != '\0')
-		return has_own_port(&m->address, m->options->conf->url) &&
-		       ctl_http_call(m->context.http, &call) == ERR_OK;
+		return switch_has_own_port(
+		    m->context.http, &m->address, m->options->conf);
 	if (first == NULL)
 		return false;
 	line = first->line;

@@ -6,6 +6,9 @@
 
 #include <stdbool.h>
 
+struct conf;
+struct ctl_address;
+struct ctl_http;
 struct migrate_event;
 struct migration;
 
@@ -15,5 +18,9 @@ struct migration;
  */
 bool switch_is_own_address(
     const struct migration *, const struct migrate_event *first);
+
+/* Whether a Rill answers there, on this machine and at this node's port. */
+bool switch_has_own_port(
+    struct ctl_http *, const struct ctl_address *, const struct conf *);
 
 #endif

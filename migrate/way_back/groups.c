@@ -276,6 +276,27 @@ way_back_groups_survey(struct turn *t, size_t *n)
 }
 
 static enum err
+leave_behind(struct pass *p)
+{
+	name_list_add(&p->foreign, slice(p->group.key.raw, p->group.key.n));
+	return ERR_OK;
+}
+
+enum err
+way_back_groups_leave(struct turn *t)
+{
+	struct pass *p = pass_new(t);
+	const enum err e = visit_here(p, leave_behind);
+
+	name_list_report(&p->foreign, &t->briefing, BRIEFING_NOTICE,
+	    "groups do not go back by HTTP, so these have the settings, "
+	    "progress "
+	    "and parked messages that they had there, or are missing");
+	pass_free(p);
+	return e;
+}
+
+static enum err
 clear_one(struct pass *p)
 {
 	const struct open_group *g = &p->group;

@@ -37,4 +37,7 @@ struct groups_creation {
 /* Create those that are missing there, and check that all have arrived. */
 enum err way_back_groups_create(struct turn *, const struct groups_creation *);
 
+/* In place of all that, for a server without gRPC: name those that stay. */
+enum err way_back_groups_leave(struct turn *);
+
 #endif

@@ -14,6 +14,7 @@
 #include "migrate/way_back/mirror.h"
 #include "migrate/way_back/mirror_send.h"
 #include "migrate/way_back/mirror_watch.h"
+#include "migrate/way_back/peer_atom.h"
 #include "store/access/defaults.h"
 #include "store/access/policies.h"
 #include "store/bdb/segments/event_log.h"
@@ -101,7 +102,8 @@ renew_backlog(struct txn *tx, void *state)
 	return stream_end(tx, &s->rules.backlog_end);
 }
 
-/* A peer that has the mark is the same one, whatever it is called now. */
+/* A peer that has the mark is the same one, whatever it is called now.  AtomPub
+ * has no marks, so there it searches each time. */
 static enum err
 find_start(struct mirror *m, const struct mirror_options *o, const char *name)
 {
@@ -109,14 +111,14 @@ find_start(struct mirror *m, const struct mirror_options *o, const char *name)
 	const bool is_known = s->stored != NULL && s->opened_at == o->opened_at;
 	const bool is_same = is_known && strcmp(s->peer_name, name) == 0;
 	struct mirror_start start = {.expected = s->position,
-	    .is_new = !is_same,
+	    .is_new = !is_same || s->rules.is_atom,
 	    .force = o->force,
 	    .dry_run = o->dry_run};
 	enum err e = ERR_NO_EVENT;
 
-	if (is_known && s->mark.at.commit > 0)
+	if (!s->rules.is_atom && is_known && s->mark.at.commit > 0)
 		e = mirror_watch_resume(&m->watch);
-	else if (is_same && s->position == 0)
+	else if (!start.is_new && s->position == 0)
 		return mirror_watch_resume(&m->watch);
 	if (e != ERR_NO_EVENT)
 		return e;
@@ -177,12 +179,9 @@ mirror_open(struct mirror **out, const struct mirror_options *o)
 	    .password = o->address->password};
 	m->queue = mirror_queue_new(s);
 	m->page = mirror_page_new(&s->rules);
-	if (!ctl_http_is_grpc(o->http)) {
-		snprintf(s->why, sizeof(s->why),
-		    "the way back needs gRPC, and so version 20 or later; give "
-		    "an address such as esdb://admin@old:2113");
-		return ERR_INVALID;
-	}
+	s->rules.is_atom = !ctl_http_is_grpc(o->http);
+	if (s->rules.is_atom)
+		s->rules.max_event_bytes = PEER_ATOM_MAX_EVENT;
 	s->rules.is_peer_closed = o->closed && remote_requires_login(o->http);
 	if ((e = mirror_state_load(s)) != ERR_OK ||
 	    (e = mirror_state_read(s, renew_backlog, s)) != ERR_OK)

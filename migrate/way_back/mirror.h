@@ -36,8 +36,8 @@ struct mirror_options {
 
 /*
  * Find where to go on, and check what the peer has written since.  Close it
- * either way.  Errors are those of mirror_step(), and ERR_INVALID: the peer has
- * no gRPC, or is this node.
+ * either way.  Errors are those of mirror_step(), and ERR_INVALID: the peer is
+ * this node.
  */
 enum err mirror_open(struct mirror **, const struct mirror_options *);
 

@@ -7,7 +7,7 @@
 #include "migrate/selection.h"
 #include "migrate/switch/quiet.h"
 #include "migrate/way_back/mirror_fate.h"
-#include "migrate/way_back/peer_append.h"
+#include "migrate/way_back/peer_atom.h"
 #include "store/access/defaults.h"
 #include "store/access/policies.h"
 #include "store/accounts/account.h"
@@ -46,6 +46,9 @@ static const struct {
     [CAUSE_GAP] = {"gap",
 	"lacks numbers between its events, where readers of the other server "
 	"get placeholders"},
+    [CAUSE_BINARY] = {"binary",
+	"has an event with bytes that are no text, which goes back without its "
+	"metadata: HTTP cannot carry both"},
     [CAUSE_CATEGORY_ACL] = {"category_acl",
 	"has $categoryAcl, which KurrentDB ignores, so those streams are open "
 	"there"},
@@ -465,5 +468,7 @@ mirror_classify(struct txn *tx, const struct mirror_rules *r,
 		classify_metadata(r, entry, v);
 	if (peer_event_size(ev) > r->max_event_bytes)
 		add_cause(r, v, CAUSE_TOO_LARGE);
+	if (r->is_atom && peer_atom_drops_metadata(ev))
+		add_cause(r, v, CAUSE_BINARY);
 	return classify_link(tx, r, entry, v);
 }

@@ -36,6 +36,7 @@ enum mirror_cause {
 	CAUSE_ERASURE,
 	CAUSE_RETENTION,
 	CAUSE_GAP,
+	CAUSE_BINARY,
 
 	/* Of FATE_BLOCKED, and of FATE_LOST once a person has decided. */
 	CAUSE_CATEGORY_ACL,
@@ -63,6 +64,7 @@ struct mirror_rules {
 	bool is_filling; /* the peer had none of those */
 	bool is_decided[CAUSES];
 	bool is_peer_closed;    /* there, $all means what $accounts does here */
+	bool is_atom;           /* it has no gRPC */
 	size_t max_event_bytes; /* as peer_event_size() counts */
 	const char *login, *password; /* the mirror's; NULL: it has none */
 };

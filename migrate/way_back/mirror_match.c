@@ -1,11 +1,14 @@
 #include "config.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
 #include "lib/alloc.h"
 #include "lib/hash.h"
 #include "lib/json/json.h"
+#include "lib/terminal/progress.h"
+#include "migrate/sources/source.h"
 #include "migrate/switch/quiet.h"
 #include "migrate/way_back/mirror_match.h"
 #include "store/bdb/tables/event_ids.h"
@@ -155,7 +158,15 @@ match_event(struct txn *tx, struct matching *m, const struct migrate_event *ev,
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
-/* A transaction_f.  A second revival does not follow the same write. */
+/* A second revival does not follow the same write. */
+void
+mirror_match_follow(struct sighting *previous, const struct sighting *next)
+{
+	if (next->kind != SIGHTING_OF_SERVER || next->base == previous->base)
+		*previous = *next;
+}
+
+/* A transaction_f. */
 static enum err
 match_page(struct txn *tx, void *matching)
 {
@@ -167,9 +178,7 @@ match_page(struct txn *tx, void *matching)
 	for (i = 0; i < m.page.n && e == ERR_OK; i++) {
 		ev = &m.page.events[i];
 		e = match_event(tx, &m, ev, &m.sightings[i]);
-		if (m.sightings[i].kind != SIGHTING_OF_SERVER ||
-		    m.sightings[i].base == m.previous.base)
-			m.previous = m.sightings[i];
+		mirror_match_follow(&m.previous, &m.sightings[i]);
 	}
 	return e;
 }
@@ -201,4 +210,52 @@ mirror_match_end(struct matching *m)
 	event_page_fini(&m->page);
 	page_free(&m->scratch);
 	free(m->sightings);
+}
+
+static enum err
+scan_page(struct mirror_state *s, struct mirror_scan *scan,
+    const struct event_page *page)
+{
+	struct matching m = {.state = s,
+	    .page = *page,
+	    .previous = scan->previous,
+	    .sightings = xcalloc(page->n + 1, sizeof(*m.sightings)),
+	    .scratch = page_new()};
+	enum err e = mirror_state_read(s, match_page, &m);
+	size_t i;
+
+	for (i = 0; e == ERR_OK && i < page->n; i++) {
+		e = scan->each(scan->arg, &page->events[i], &m.sightings[i]);
+		mirror_match_follow(&scan->previous, &m.sightings[i]);
+	}
+	if (e == ERR_OK && page->next[0] != '\0')
+		memcpy(scan->cursor, page->next, sizeof(page->next));
+	page_free(&m.scratch);
+	free(m.sightings);
+	return e;
+}
+
+/* The source is opened anew, since a page that it has fetched ahead is old. */
+enum err
+mirror_match_rest(struct mirror_state *s, struct mirror_scan scan)
+{
+	struct migrate_source *source =
+	    migrate_source_open(s->peer.http, scan.cursor, false);
+	struct event_page *page;
+	enum err e;
+
+	do {
+		e = ctl_progress_is_to_stop()
+			? ERR_UNAVAILABLE
+			: migrate_source_next(source, &page);
+		if (e == ERR_OK)
+			e = scan_page(s, &scan, page);
+		else
+			snprintf(s->why, sizeof(s->why),
+			    "the $all of %s was not read to its end",
+			    ctl_http_node(s->peer.http));
+	} while (e == ERR_OK && page->n > 0 &&
+		 !(page->is_from_rill && page->is_last));
+	migrate_source_close(&source);
+	return e;
 }

@@ -25,6 +25,10 @@ struct sighting {
 	uint64_t base; /* a hash of the stream that it is in, or describes */
 };
 
+/* Keep the sighting by which the one after next is judged. */
+void mirror_match_follow(
+    struct sighting *previous, const struct sighting *next);
+
 /* A page of the peer's $all, while it is matched. */
 struct matching {
 	const struct mirror_state *state;
@@ -45,5 +49,19 @@ enum err mirror_read_log(
 enum err mirror_match(
     struct mirror_state *, struct rpc_read, struct matching *);
 void mirror_match_end(struct matching *);
+
+/*
+ * For a peer without gRPC: match its $all from a cursor of source.h to its end,
+ * and move the cursor.  The events have no positions.
+ */
+typedef enum err mirror_sighting_f(
+    void *arg, const struct migrate_event *, const struct sighting *);
+struct mirror_scan {
+	char *cursor;             /* of EVENT_PAGE_CURSOR bytes */
+	struct sighting previous; /* the last before it */
+	mirror_sighting_f *each;  /* its error ends the scan */
+	void *arg;
+};
+enum err mirror_match_rest(struct mirror_state *, struct mirror_scan);
 
 #endif

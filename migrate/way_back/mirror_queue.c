@@ -20,6 +20,7 @@ mirror_queue_new(struct mirror_state *s)
 	q->texts = page_new();
 	q->renumbered = json_object();
 	q->max_bytes = PEER_MAX_APPEND;
+	q->singles_end = ctl_http_is_grpc(s->peer.http) ? 0 : UINT64_MAX;
 	return q;
 }
 

@@ -97,9 +97,10 @@ mirror_state_check(struct mirror_state *s, enum err e)
 		snprintf(s->why, sizeof(s->why), "%s%s",
 		    s->peer.call.why[0] != '\0' ? s->peer.call.why
 						: "it was interrupted",
-		    e == ERR_DENIED ? "; the mirror needs an administrator's "
-				      "login: `rillctl switch mirror TARGET`"
-				    : "");
+		    e == ERR_DENIED && !s->rules.is_atom
+			? "; the mirror needs an administrator's "
+			  "login: `rillctl switch mirror TARGET`"
+			: "");
 	return e;
 }
 
@@ -111,11 +112,12 @@ mirror_state_stop(
 
 	s->stop = cause;
 	snprintf(s->why, sizeof(s->why),
-	    "the stream %s %s.  To %s, run `rillctl switch mirror --force`",
+	    "the stream %s %s.  To %s, run `rillctl switch %s --force`",
 	    log_quote(quoted, stream), mirror_cause_text(cause),
 	    cause == CAUSE_ROLLBACK  ? "send that server what it lacks"
 	    : cause == CAUSE_FOREIGN ? "go on although the two differ"
-				     : "accept that from now on");
+				     : "accept that from now on",
+	    s->rules.is_atom ? "back" : "mirror");
 	return ERR_CONFLICT;
 }
 

@@ -102,6 +102,37 @@ survey_peer(struct mirror_state *s, struct survey *v, bool force)
 	return e;
 }
 
+/* A mirror_sighting_f.  The comparison finds what is foreign before a match. */
+static enum err
+survey_in_order(
+    void *survey, const struct migrate_event *ev, const struct sighting *s)
+{
+	struct survey *v = survey;
+
+	if (s->kind == SIGHTING_OF_SERVER || !is_applications(ev->line.stream))
+		return ERR_OK;
+	v->has_events = true;
+	if (s->kind == SIGHTING_OURS && s->position >= v->position) {
+		v->position = s->position + 1;
+		buf_reset(&v->foreign);
+	} else if (s->kind == SIGHTING_FOREIGN && v->foreign.n == 0 &&
+		   !name_is_meta(ev->line.stream)) {
+		buf_add_slice(&v->foreign, ev->line.stream);
+	}
+	return ERR_OK;
+}
+
+/* AtomPub is read forward, and the watch goes on from its end. */
+static enum err
+survey_atom(struct mirror_watch *w, struct survey *v)
+{
+	w->atom_cursor[0] = '\0';
+	w->state->forgiven = 0;
+	return mirror_match_rest(w->state,
+	    (struct mirror_scan){
+		.cursor = w->atom_cursor, .each = survey_in_order, .arg = v});
+}
+
 /* A search for an application's event that the peer would have got. */
 struct gap {
 	uint64_t from, end;
@@ -236,7 +267,8 @@ mirror_watch_locate(struct mirror_watch *w, const struct mirror_start *start)
 	struct mirror_state *s = w->state;
 	struct survey v = {
 	    .below = start->is_new ? UINT64_MAX : start->expected};
-	enum err e = survey_peer(s, &v, start->force);
+	enum err e = s->rules.is_atom ? survey_atom(w, &v)
+				      : survey_peer(s, &v, start->force);
 	bool lacks_events = start->is_new && v.position == 0;
 
 	if (e == ERR_OK && start->is_new && v.is_rill && !start->dry_run)
@@ -269,8 +301,10 @@ mirror_watch_forgive(struct mirror_watch *w)
 {
 	const struct rpc_read last = {
 	    .is_back = true, .at_end = true, .count = 1};
-	struct event_page page;
-	const enum err e = mirror_read_log(w->state, last, &page);
+	struct event_page page = {0};
+	const enum err e = w->state->rules.is_atom
+			       ? ERR_OK
+			       : mirror_read_log(w->state, last, &page);
 
 	if (page.n > 0)
 		w->state->forgiven = page.events[0].at.commit;
@@ -340,9 +374,7 @@ take_event(struct mirror_watch *w, const struct migrate_event *ev,
 	if (sighting->kind == SIGHTING_OURS &&
 	    sighting->position >= s->position && !mirror_is_rule(stream))
 		buf_add(&w->arrived, sighting, sizeof(*sighting));
-	if (sighting->kind != SIGHTING_OF_SERVER ||
-	    sighting->base == w->previous.base)
-		w->previous = *sighting;
+	mirror_match_follow(&w->previous, sighting);
 	w->cursor = mark_of(ev);
 	return ERR_OK;
 }
@@ -364,8 +396,48 @@ find_cursor_again(struct mirror_watch *w)
 	return ERR_UNAVAILABLE;
 }
 
-enum err
-mirror_watch_look(struct mirror_watch *w)
+/* A mirror_sighting_f.  The events are counted, for want of positions. */
+static enum err
+take_in_order(
+    void *watch, const struct migrate_event *ev, const struct sighting *s)
+{
+	struct mirror_watch *w = watch;
+	struct migrate_event counted = *ev;
+
+	counted.at = (struct log_position){.commit = w->cursor.at.commit + 1};
+	return take_event(w, &counted, s);
+}
+
+static enum err
+sort_arrived(struct mirror_watch *w, enum err e)
+{
+	struct mirror_state *s = w->state;
+
+	if (w->arrived.n > 0)
+		qsort(w->arrived.p, w->arrived.n / sizeof(struct sighting),
+		    sizeof(struct sighting), compare_positions);
+	if (e != ERR_OK || !buf_failed(&w->arrived))
+		return e;
+	rewind_to(w, s->mark);
+	snprintf(s->why, sizeof(s->why), "out of memory");
+	return ERR_NO_MEMORY;
+}
+
+static enum err
+look_by_atom(struct mirror_watch *w)
+{
+	const struct mirror_scan scan = {.cursor = w->atom_cursor,
+	    .previous = w->previous,
+	    .each = take_in_order,
+	    .arg = w};
+	const enum err e = sort_arrived(w, mirror_match_rest(w->state, scan));
+
+	w->is_at_end = e == ERR_OK;
+	return e;
+}
+
+static enum err
+look_by_grpc(struct mirror_watch *w)
 {
 	struct mirror_state *s = w->state;
 	const struct rpc_read r = {
@@ -381,18 +453,17 @@ mirror_watch_look(struct mirror_watch *w)
 	}
 	for (i = 0; e == ERR_OK && i < m.page.n; i++)
 		e = take_event(w, &m.page.events[i], &m.sightings[i]);
-	if (w->arrived.n > 0)
-		qsort(w->arrived.p, w->arrived.n / sizeof(struct sighting),
-		    sizeof(struct sighting), compare_positions);
-	if (e == ERR_OK && buf_failed(&w->arrived)) {
-		rewind_to(w, s->mark);
-		snprintf(s->why, sizeof(s->why), "out of memory");
-		e = ERR_NO_MEMORY;
-	}
+	e = sort_arrived(w, e);
 	w->is_at_end = e == ERR_OK && m.page.n < PAGE_EVENTS &&
 		       s->peer.call.grpc_status == 0;
 	mirror_match_end(&m);
 	return e;
+}
+
+enum err
+mirror_watch_look(struct mirror_watch *w)
+{
+	return w->state->rules.is_atom ? look_by_atom(w) : look_by_grpc(w);
 }
 
 /*

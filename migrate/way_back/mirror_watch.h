@@ -20,6 +20,7 @@ struct mirror_watch {
 	struct sighting previous; /* the last that was not the server's */
 	struct buf arrived; /* sorted sightings, from the state's position on */
 	bool is_at_end;
+	char atom_cursor[EVENT_PAGE_CURSOR]; /* in place of cursor */
 };
 
 /*

@@ -11,6 +11,7 @@
 #include "migrate/sources/grpc_call.h"
 #include "migrate/sources/grpc_read.h"
 #include "migrate/way_back/peer_append.h"
+#include "migrate/way_back/peer_atom.h"
 #include "protocol/batches.pb-c.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
@@ -206,13 +207,11 @@ refine_error(struct peer *p, enum err e)
 	return e == ERR_OK || e == ERR_DENIED ? e : ERR_UNAVAILABLE;
 }
 
-enum err
-peer_append(struct peer *p, struct peer_append *a)
+static void
+call_append(struct peer *p, struct peer_append *a)
 {
 	struct buf body = {0}, text = {.limit = MAX_ANSWER_BYTES};
 
-	a->last = PEER_NO_STREAM;
-	a->commit = 0;
 	print_append(&body, a);
 	p->call = (struct ctl_call){
 	    .path = STREAMS "Append", .body = buf_slice(&body), .text = &text};
@@ -223,10 +222,21 @@ peer_append(struct peer *p, struct peer_append *a)
 		a->outcome = ERR_UNAVAILABLE;
 	if (a->outcome == ERR_OK)
 		read_append_answer(a, buf_slice(&text));
-	if (a->outcome != ERR_OK && p->call.why[0] == '\0')
-		explain(p, a);
 	buf_fini(&body);
 	buf_fini(&text);
+}
+
+enum err
+peer_append(struct peer *p, struct peer_append *a)
+{
+	a->last = PEER_NO_STREAM;
+	a->commit = 0;
+	if (ctl_http_is_grpc(p->http))
+		call_append(p, a);
+	else
+		a->outcome = peer_atom_append(p, a);
+	if (a->outcome != ERR_OK && p->call.why[0] == '\0')
+		explain(p, a);
 	return a->outcome;
 }
 
@@ -410,7 +420,8 @@ call_batch(struct peer *p, struct peer_append *appends, size_t n)
 enum err
 peer_append_all(struct peer *p, struct peer_append *appends, size_t n)
 {
-	const bool is_batch = n > 1 && !p->lacks_batches;
+	const bool is_batch =
+	    n > 1 && !p->lacks_batches && ctl_http_is_grpc(p->http);
 	size_t i;
 
 	for (i = 0; i < n; i++) {
@@ -439,6 +450,8 @@ peer_tombstone(struct peer *p, struct slice stream)
 	struct write_options options;
 	enum err e;
 
+	if (!ctl_http_is_grpc(p->http))
+		return peer_atom_tombstone(p, stream);
 	set_options(&options, stream, PEER_ANY);
 	request.options = &options.message;
 	p->call = (struct ctl_call){.path = STREAMS "Tombstone"};
@@ -451,8 +464,11 @@ peer_last_number(struct peer *p, struct slice stream, int64_t *last)
 {
 	struct peer_append probe = {
 	    .stream = stream, .expected = UNREACHABLE_NUMBER};
-	const enum err e = peer_append(p, &probe);
+	enum err e;
 
+	if (!ctl_http_is_grpc(p->http))
+		return peer_atom_last_number(p, stream, last);
+	e = peer_append(p, &probe);
 	*last = probe.last;
 	return e == ERR_WRONG_VERSION ? ERR_OK : e;
 }
@@ -466,6 +482,8 @@ peer_read_newest(struct peer *p, struct slice stream, struct event_page *page)
 	    .count = 1,
 	    .timeout_ms = CTL_HTTP_ONCE};
 
+	if (!ctl_http_is_grpc(p->http))
+		return peer_atom_read_newest(p, stream, page);
 	p->call = (struct ctl_call){0};
 	return rpc_read_get(p->http, &newest, &p->call, page);
 }

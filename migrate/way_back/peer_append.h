@@ -1,5 +1,6 @@
 /*
- * peer_append - writing to another server, by gRPC calls that KurrentDB has.
+ * peer_append - writing to another server, by gRPC calls that KurrentDB has,
+ * or else by AtomPub (peer_atom.h), where an append has exactly one event.
  *
  * Nothing is retried, because KurrentDB may write a retry again.  After a
  * failure the caller has to look at what the peer has.  Failures are not

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "lib/node_client/http.h"
 #include "lib/terminal/text.h"
 #include "migrate/groups/streams.h"
 #include "migrate/way_back/mirror.h"
@@ -49,6 +50,10 @@ report_features(struct turn *t)
 	    "KurrentDB has no $tag- streams, queries, conditions on tags or "
 	    "audit log; $tags stay in the events' metadata%s",
 	    f.has_tag_rules ? ", but the tags that rules derive are gone" : "");
+	if (!ctl_http_is_grpc(t->context.http))
+		briefing_add(&t->briefing, BRIEFING_NOTICE,
+		    "by HTTP, the JSON of events that have metadata may be "
+		    "printed anew, with other spacing");
 	for (i = 0; e == ERR_OK && i < f.indexes->n; i++)
 		name_list_add(&names, f.indexes->all[i].name);
 	name_list_report(&names, &t->briefing, BRIEFING_NOTICE,
