@@ -181,6 +181,7 @@ def test_numbers_that_are_left_out_are_no_difference(old, new):
 def test_the_lag_does_not_count_a_jump_of_positions(old, new, start_server):
     old.client.append("order-1", *(event() for _ in range(400)))
     new.switch("over", old.url, "--no-way-back")
+    account_call(new.client, "Create", "ann", password="first", full_name="Ann")  # it stands before the jump
     new.client.append("order-1", *(event() for _ in range(300)))
     report = new.switch("back", start_server(OldServer).url, "--dry-run")
     assert 700 <= int(re.search(r"send about (\d+) events", report)[1]) < 800
