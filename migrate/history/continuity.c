@@ -210,7 +210,7 @@ account_for_source(struct check *c)
 	enum err e = lookup_before(&c->lookup, commit, LOOK_BACK, &page);
 
 	if ((s.line = newest_selected(&c->migration->selection, &page)) != NULL)
-		e = history_read(c->migration, find_here, &s);
+		e = history_read_store(c->migration, find_here, &s);
 	if (e == ERR_OK && !s.is_here)
 		note_change(c, s.line->stream, s.line->event.number,
 		    "is new, but stands before the place that the copy has "
@@ -352,7 +352,7 @@ continuity_resume(struct migration *m)
 {
 	struct history *h = &m->history;
 	struct stored s = {.checkpoint = &m->checkpoint};
-	const enum err e = history_read(m, read_stored, &s);
+	const enum err e = history_read_store(m, read_stored, &s);
 
 	if (e != ERR_OK)
 		return e;

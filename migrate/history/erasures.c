@@ -129,7 +129,7 @@ erase_pair(void *arg, const struct pair *p)
 		return ERR_OK;
 	if ((c->event = p->there) != NULL)
 		return looks_erased(&p->there->line.event)
-			   ? history_read(c->migration, erase_one, c)
+			   ? history_read_store(c->migration, erase_one, c)
 			   : ERR_OK;
 	if (!c->is_complete)
 		return ERR_OK;
@@ -174,8 +174,8 @@ erase_in_stream(struct carriage *c, struct json_value data)
 	    name_is_system(pairing.stream) || pairing.from < 0)
 		c->needs_sweep = true;
 	else if (selection_selects(&c->migration->selection, pairing.stream) &&
-		 (e = history_read(c->migration, narrow_range, &pairing)) ==
-		     ERR_OK)
+		 (e = history_read_store(
+		      c->migration, narrow_range, &pairing)) == ERR_OK)
 		e = pairing_run(c->migration, &pairing);
 	buf_fini(&name);
 	return e;
@@ -237,7 +237,7 @@ sweep_from(struct carriage *c, uint64_t offset)
 	       (e = migrate_source_next(source, &page)) == ERR_OK &&
 	       page->n > 0) {
 		c->swept = page;
-		if ((e = history_read(m, sweep_page, c)) != ERR_OK)
+		if ((e = history_read_store(m, sweep_page, c)) != ERR_OK)
 			break;
 		offset = migrate_source_offset(page->next);
 	}
@@ -266,7 +266,7 @@ static enum err
 find_erased(struct carriage *c, const struct event *record)
 {
 	struct json_value data;
-	enum err e = history_read(c->migration, find_alike, c);
+	enum err e = history_read_store(c->migration, find_alike, c);
 
 	c->needs_sweep = !json_parse(&data, record->data, NULL) ||
 			 json_member(data, "stream").kind != JSON_KIND_STRING;

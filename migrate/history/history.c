@@ -34,8 +34,8 @@ history_refuse(struct migration *m, const char *fmt, ...)
 }
 
 enum err
-history_read(const struct migration *m, enum err (*body)(struct txn *, void *),
-    void *arg)
+history_read_store(const struct migration *m,
+    enum err (*body)(struct txn *, void *), void *arg)
 {
 	const enum err e = transaction_read(m->context.store, body, arg);
 

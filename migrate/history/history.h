@@ -48,7 +48,7 @@ enum err history_refuse(struct migration *, const char *fmt, ...)
 
 /* As transaction_read(), and a failure is reported. */
 struct txn;
-enum err history_read(const struct migration *,
+enum err history_read_store(const struct migration *,
     enum err (*body)(struct txn *, void *), void *arg);
 
 /* What hides events of a stream on the source, by now. */

@@ -60,7 +60,7 @@ refill(struct walk *w)
 	enum err e = ERR_OK;
 
 	if (w->row == w->nrows && w->from <= to) {
-		e = history_read(w->migration, list_rows, w);
+		e = history_read_store(w->migration, list_rows, w);
 		w->from = w->next_from;
 	}
 	while (e == ERR_OK && w->event == w->page.n && w->query.from <= to) {

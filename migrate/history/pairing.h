@@ -32,7 +32,7 @@ struct pairing {
 	void *arg;
 };
 
-/* Fails as "each", lookup_stream() and history_read(). */
+/* Fails as "each", lookup_stream() and history_read_store(). */
 enum err pairing_run(const struct migration *, const struct pairing *);
 
 #endif

@@ -228,7 +228,7 @@ static enum err
 settle_doubts(struct review *v, enum err (*find)(struct txn *, void *))
 {
 	size_t i;
-	enum err e = history_read(v->migration, find, v);
+	enum err e = history_read_store(v->migration, find, v);
 
 	for (i = 0; i < v->ndoubts && e == ERR_OK; i++)
 		e = survivors_align(v->migration, &v->doubts[i]);

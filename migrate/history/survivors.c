@@ -148,7 +148,7 @@ add_removal(void *arg, const struct pair *p)
 
 	a->number = p->number;
 	if (a->limits.oldest != INT64_MIN &&
-	    ((e = history_read(a->migration, read_time, a)) != ERR_OK ||
+	    ((e = history_read_store(a->migration, read_time, a)) != ERR_OK ||
 		a->created < a->limits.oldest))
 		return e;
 	if (a->request->is_guess && !a->migration->context.is_preserving)
