@@ -397,6 +397,7 @@ migrate_groups_preview(
 		else
 			printf("%s cannot come: %s\n", g.title, why);
 		v->refused += why != NULL;
+		v->in_use += g.is_in_use;
 		json_decref(g.info);
 	}
 	listed_groups_fini(&list);

@@ -46,6 +46,7 @@ struct groups_preview {
 	bool names_all;          /* in: else only the refused are printed */
 	uint64_t groups, parked; /* that would come */
 	uint64_t refused;
+	uint64_t in_use; /* of those, how many were used or created here */
 };
 enum err migrate_groups_preview(
     const struct migrate_context *, struct groups_preview *);

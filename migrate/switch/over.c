@@ -15,6 +15,7 @@
 #include "migrate/groups/copy.h"
 #include "migrate/groups/list.h"
 #include "migrate/projections/copy.h"
+#include "migrate/sources/lookup.h"
 #include "migrate/switch/catch_up.h"
 #include "migrate/switch/connectors.h"
 #include "migrate/switch/follow.h"
@@ -454,6 +455,22 @@ check_follower(const struct over *o)
 	    report.status.sentence);
 }
 
+/* Readers of streams get the same, so the comparison finds no difference. */
+static void
+mention_scavenges(const struct over *o)
+{
+	const struct lookup peer = {
+	    .http = o->copy.context.http, .is_rill = o->copy.context.is_rill};
+	struct event_page newest = {0};
+
+	if (lookup_newest(&peer, slice_str("$scavenges"), &newest) == ERR_OK &&
+	    newest.n > 0)
+		puts("The old server has scavenged.  Events that were copied "
+		     "before it removed them can still be read in $all here: "
+		     "run `rillctl scavenge` after the switch.");
+	event_page_fini(&newest);
+}
+
 static int
 rehearse(struct over *o)
 {
@@ -461,9 +478,11 @@ rehearse(struct over *o)
 
 	begin_record(o);
 	if (e == ERR_OK && (e = check_follower(o)) == ERR_OK &&
-	    (e = rehearsal_print(&o->copy)) == ERR_OK)
+	    (e = rehearsal_print(&o->copy)) == ERR_OK) {
+		mention_scavenges(o);
 		puts("Nothing was changed.  To switch, repeat this without "
 		     "--dry-run.");
+	}
 	return exit_status(o, e);
 }
 
@@ -490,7 +509,9 @@ run(struct over *o)
 		    "and "
 		    "repeat the command on the master");
 	print_opening(o);
-	return (status = complete(o)) == EX_OK ? print_outcome(o) : status;
+	status = complete(o);
+	mention_scavenges(o);
+	return status == EX_OK ? print_outcome(o) : status;
 }
 
 /* Whether this store was opened by a switch from the session's peer. */
@@ -543,6 +564,11 @@ choose_and_run(struct over *o)
 
 	if (has_opened(o))
 		return repeat(o);
+	if (s->state.phase == SWITCH_TURNED_BACK)
+		return ctl_text_fail(EX_DATAERR,
+		    "this store has gone back to %s; to switch again, start "
+		    "with an empty store",
+		    s->state.peer);
 	if (s->state.phase != SWITCH_NONE && s->state.phase != SWITCH_FOLLOWING)
 		return ctl_text_fail(EX_DATAERR,
 		    "this node follows no server, and is in a switch already; "
@@ -551,9 +577,16 @@ choose_and_run(struct over *o)
 		return ctl_text_fail(EX_DATAERR,
 		    "this node follows no server; name the old one, as in "
 		    "`rillctl switch over esdb://admin@old:2113`");
-	if (s->is_peer_given && (status = switch_follow_begin(s)) != EX_OK)
+	if ((s->is_peer_given || s->options->closed) &&
+	    (status = switch_follow_begin(s)) != EX_OK)
 		return status;
 	return s->options->dry_run ? rehearse(o) : run(o);
+}
+
+enum err
+switch_over_forget(struct txn *tx)
+{
+	return write_record(tx, NULL);
 }
 
 int

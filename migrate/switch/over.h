@@ -10,7 +10,10 @@
 #ifndef MIGRATE_SWITCH_OVER_H
 #define MIGRATE_SWITCH_OVER_H
 
+#include "lib/err.h"
+
 struct switch_session;
+struct txn;
 
 /*
  * Returns an exit status.  EX_TEMPFAIL: it was interrupted, or the old server
@@ -18,5 +21,11 @@ struct switch_session;
  * with --force the store is open all the same.
  */
 int switch_over(struct switch_session *);
+
+/*
+ * After turning back, the command must not take itself for a repeat.  Fails as
+ * tbl_switchover_put_document().
+ */
+enum err switch_over_forget(struct txn *);
 
 #endif

@@ -23,13 +23,25 @@
 #include "migrate/switch/quiet.h"
 #include "migrate/switch/rehearsal.h"
 #include "migrate/switch/session.h"
+#include "migrate/way_back/mirror_fate.h"
+#include "migrate/way_back/peer_append.h"
+#include "store/access/defaults.h"
+#include "store/bdb/tables/counters.h"
+#include "store/events/page.h"
 #include "store/process/ipc/sidecar.h"
 #include "store/process/transaction.h"
+#include "store/read/stream.h"
 
 #define SIDECAR_START_MS 20000
 #define LOOK_AGAIN_MS    50
 
 /* What the steps cost, in requests to the old server and in commits here. */
+#define START_MS                                                    \
+	1000 /* to get the lock, and what the follower had gathered \
+	      */
+#define REQUESTS_TO_START  30
+#define STREAMS_PER_MS     200 /* in a Rill's lists of streams and indexes */
+#define LAST_ROUND_MS      700 /* to notice the quiet, and compare what is left */
 #define REQUESTS_TO_SETTLE 30
 #define REQUESTS_PER_GROUP 6
 #define COMMIT_MS          10
@@ -48,6 +60,12 @@ struct rehearsal {
 	uint64_t left, unfit; /* events that are yet to be copied */
 	int64_t read_ms;      /* that it took to read those */
 	int64_t request_ms;   /* one round trip */
+	uint64_t streams;     /* that this store has had */
+
+	/* What the mirror makes of the newest $settings. */
+	struct entry settings; /* while that is found out */
+	struct mirror_verdict verdict;
+
 	unsigned int obstacles;
 };
 
@@ -97,6 +115,11 @@ check_copy(struct rehearsal *r)
 	if (r->groups.refused > 0)
 		object(r, "%" PRIu64 " group%s cannot be copied",
 		    r->groups.refused, r->groups.refused == 1 ? "" : "s");
+	if (r->groups.in_use > 0 && !r->options->force)
+		puts("To get the old server's progress, delete such a group "
+		     "here.  While this node follows, run `rillctl switch "
+		     "finish --force` first, let nobody append, and then "
+		     "repeat `rillctl switch over SOURCE`.");
 }
 
 /* One that is starting has a file already. */
@@ -128,6 +151,81 @@ check_sidecars(struct rehearsal *r)
 	    !await_sidecar(data, DATA_CONNECTOR_SOCKET))
 		object(r, "rill-connector does not run on this node, so "
 			  "connectors would deliver nothing; start it");
+}
+
+/* A transaction_f. */
+static enum err
+classify_settings(struct txn *tx, void *arg)
+{
+	const struct mirror_rules rules = {.max_event_bytes = PEER_MAX_APPEND};
+	struct rehearsal *r = arg;
+
+	return mirror_classify(tx, &rules, &r->settings, &r->verdict);
+}
+
+/* A transaction_f. */
+static enum err
+read_here(struct txn *tx, void *arg)
+{
+	struct rehearsal *r = arg;
+	struct counters counters;
+	struct page *pg;
+	struct stream s;
+	enum err e = tbl_counters_get(tx, &counters);
+
+	if (e != ERR_OK)
+		return e;
+	r->streams = counters.stream_id;
+	if ((e = stream_lookup(tx, r->settings.stream, &s)) != ERR_OK)
+		return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
+	pg = page_new();
+	r->settings.event.number = s.last;
+	if ((e = stream_read_shown(tx, &s, pg, &r->settings.event)) == ERR_OK)
+		e = classify_settings(tx, r);
+	page_free(&pg);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+static enum err
+read_store(struct rehearsal *r, transaction_f *body)
+{
+	enum err e;
+
+	r->settings.stream = slice_str(DEFAULTS_STREAM);
+	e = transaction_read(r->catch_up->context.store, body, r);
+	r->settings = (struct entry){0};
+	if (e != ERR_OK)
+		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
+	return e;
+}
+
+/* In a page that is yet to be copied. */
+static enum err
+note_settings(struct rehearsal *r, const struct event_page *page)
+{
+	size_t i;
+
+	for (i = page->n; i > 0; i--)
+		if (slice_is(
+			page->events[i - 1].line.stream, DEFAULTS_STREAM)) {
+			r->settings.event = page->events[i - 1].line.event;
+			return read_store(r, classify_settings);
+		}
+	return ERR_OK;
+}
+
+/* Of what the peer has already, only this stops a mirror.  True: it would. */
+static bool
+print_mirrors_stop(const struct rehearsal *r)
+{
+	if (!rehearsal_keeps_way_back(r->catch_up) ||
+	    r->verdict.cause != CAUSE_CATEGORY_ACL)
+		return false;
+	printf("the way back would stop at once: " DEFAULTS_STREAM " %s.  "
+	       "After the switch, `rillctl switch mirror --force` accepts "
+	       "that\n",
+	    mirror_cause_text(r->verdict.cause));
+	return true;
 }
 
 static enum err
@@ -175,9 +273,12 @@ enum err
 rehearsal_check(struct catch_up *c)
 {
 	struct rehearsal r = {.catch_up = c, .options = c->session->options};
-	enum err e = preview_rest(&r);
+	enum err e = read_store(&r, read_here);
 
-	return e == ERR_OK ? judge(&r) : e;
+	if (e != ERR_OK || (e = preview_rest(&r)) != ERR_OK)
+		return e;
+	print_mirrors_stop(&r);
+	return judge(&r);
 }
 
 /* As far as the server's log went at first, since it may never rest. */
@@ -196,7 +297,7 @@ read_rest(struct rehearsal *r, struct migration *m)
 	m->progress.what = "events checked";
 	while ((end == 0 || offset < end) && !ctl_progress_is_to_stop() &&
 	       (e = migrate_source_next(source, &page)) == ERR_OK &&
-	       page->n > 0) {
+	       page->n > 0 && (e = note_settings(r, page)) == ERR_OK) {
 		r->left +=
 		    page->n - selection_filter(&m->selection, page, NULL);
 		preflight_record(&m->preflight, &m->selection, page);
@@ -268,23 +369,34 @@ print_users(const struct catch_up *c)
 	return e;
 }
 
-/* The real run copies and compares the bulk before it asks for quiet. */
+/*
+ * The real run copies and compares the bulk before it asks for quiet.  Writers
+ * that stop before the command begins wait for that too.
+ */
 static void
 print_estimate(const struct rehearsal *r)
 {
 	const int64_t groups = (int64_t)r->groups.groups;
 	const int64_t before_ms =
-	    READS_PER_COPY * r->read_ms + r->comparison.finish_ms;
+	    START_MS + REQUESTS_TO_START * r->request_ms +
+	    READS_PER_COPY * r->read_ms + r->comparison.finish_ms +
+	    (r->catch_up->context.is_rill ? (int64_t)r->streams / STREAMS_PER_MS
+					  : 0);
 	const int64_t wait_ms =
-	    SWITCH_QUIET_MS + REQUESTS_TO_SETTLE * r->request_ms +
+	    SWITCH_QUIET_MS + LAST_ROUND_MS +
+	    REQUESTS_TO_SETTLE * r->request_ms +
 	    groups * (REQUESTS_PER_GROUP * r->request_ms + COMMIT_MS) +
 	    (int64_t)r->groups.parked / PARKED_PER_MS +
 	    (r->connectors.stopped > 0 ? CONNECTORS_STOP_MS : 0);
 
 	printf("it would catch up and compare for about %" PRId64
 	       " s, and then ask you to stop the writers\n"
-	       "writers would wait about %" PRId64 " s\n",
-	    before_ms / 1000 + 1, wait_ms / 1000 + 1);
+	       "writers would wait about %" PRId64 " s, or %" PRId64
+	       " s if they stop before the command begins\n",
+	    before_ms / 1000 + 1, wait_ms / 1000 + 1,
+	    (before_ms + wait_ms) / 1000 + 1);
+	if (print_mirrors_stop(r))
+		return;
 	if (rehearsal_keeps_way_back(r->catch_up))
 		puts("afterwards this node would keep the old server current");
 	else
@@ -301,8 +413,10 @@ rehearsal_print(struct catch_up *c)
 	    .groups.names_all = true,
 	    .projections.names_all = true,
 	    .connectors.names_all = true};
-	enum err e = preview_events(&r);
+	enum err e = read_store(&r, read_here);
 
+	if (e == ERR_OK)
+		e = preview_events(&r);
 	if (e == ERR_OK && c->session->state.phase == SWITCH_FOLLOWING)
 		c->comparison =
 		    comparison_new(&c->context, NULL, COMPARE_MOVED_IN);

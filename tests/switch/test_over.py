@@ -16,7 +16,7 @@ import projection_calls
 from calls import NOTHING, STREAMS, event, events_of, pb
 from connectors import Connector, receiver
 from group_calls import GROUPS, numbers
-from node import wait_until
+from node import rillctl, wait_until
 from old_server import LaunchedNode, OldServer
 from switching import SECONDS, NewNode, await_event
 
@@ -164,6 +164,34 @@ def test_an_event_that_does_not_fit_blocks_unless_forced(old, start_server):
     assert "switched by --force" in new.switch("over", "--force", "--no-way-back", status=DATAERR)
     write(new, "order-1", 1)
     assert read(new, "order-1") == [0, 1]
+
+
+def test_it_names_what_is_left_to_a_person(old, new):
+    write(old, "order-1", 0, 1)
+    write(old, "gone-1", 0)
+    old.client.create("order-1", stored_least=1, stored_most=1)
+    assert rillctl(new.config, "migrate", old.url, "--groups")[0] == 0
+    with new.client.consume("order-1") as consumer:
+        consumer.ack(*consumer.take(2))
+        wait_until(lambda: new.client.info("order-1").processed == "1", SECONDS, "the group has a checkpoint")
+    old.client.delete("gone-1", method="Tombstone")
+    old.scavenge()
+    assert "switch finish --force" in new.switch("over", old.url, status=DATAERR)
+
+    new.switch("finish", "--force")
+    new.client.remove("order-1")
+    assert "rillctl scavenge" in new.switch("over", old.url)
+    with new.client.consume("order-1") as consumer:
+        assert numbers(consumer.take(2)) == [0, 1]
+
+
+def test_a_way_back_that_would_stop_is_not_promised(start_server):
+    old, new = start_server(LaunchedNode), start_server(NewNode)
+    record(old, "$settings", "Set", {"$categoryAcl": {"order": {"$r": "$admins"}}})
+    plan = new.switch("over", old.url, "--dry-run")
+    assert "would keep the old server current" not in plan
+    for said in plan, new.switch("over", old.url):
+        assert "the way back would stop at once" in said
 
 
 def emitting(name: str) -> str:
