@@ -18,6 +18,7 @@
 #include "migrate/switch/back.h"
 #include "migrate/switch/login.h"
 #include "migrate/switch/own_address.h"
+#include "migrate/switch/over.h"
 #include "migrate/switch/session.h"
 #include "migrate/way_back/connectors.h"
 #include "migrate/way_back/groups.h"
@@ -59,8 +60,9 @@ struct back {
 	struct comparison *comparison;
 	struct ctl_progress progress;
 
-	bool may_be_in_use; /* it had stopped writers when the mirror stopped */
-	int64_t wait_ms;    /* the estimate, and then the time that it took */
+	bool
+	    may_be_in_use; /* writers were stopped here, and some wrote there */
+	int64_t wait_ms;   /* the estimate, and then the time that it took */
 	uint64_t differ;
 };
 
@@ -159,6 +161,14 @@ needs_mirror(const struct back *b)
 	return !b->record.is_cleared || !b->may_be_in_use;
 }
 
+/* What was verified and created there is gone after a rollback. */
+static enum err
+start_afresh(struct back *b)
+{
+	b->record = (struct back_record){0};
+	return b->options->dry_run ? ERR_OK : save_record(b);
+}
+
 /* A forced mirror would not tell that it had stopped. */
 static enum err
 begin_mirror(struct back *b)
@@ -168,8 +178,12 @@ begin_mirror(struct back *b)
 	if (e == ERR_CONFLICT) {
 		briefing_add(&b->turn.briefing, BRIEFING_OBSTACLE, "%s",
 		    mirror_why(b->mirror));
-		b->may_be_in_use = is_turning(b);
+		b->may_be_in_use =
+		    is_turning(b) && mirror_stop(b->mirror) == CAUSE_FOREIGN;
 		e = ERR_OK;
+		if (mirror_stop(b->mirror) == CAUSE_ROLLBACK &&
+		    (e = start_afresh(b)) != ERR_OK)
+			return e;
 	}
 	if (e == ERR_OK && b->options->force && !b->options->dry_run &&
 	    needs_mirror(b))
@@ -257,6 +271,15 @@ catch_up(struct back *b)
 	return (e = refuse_differences(b)) == ERR_OK ? drain(b) : e;
 }
 
+/* A transaction_f. */
+static enum err
+begin_record(struct txn *tx, void *record)
+{
+	const enum err e = switch_over_forget(tx);
+
+	return e == ERR_OK ? write_record(tx, record) : e;
+}
+
 static enum err
 stop_writers(struct back *b)
 {
@@ -266,7 +289,8 @@ stop_writers(struct back *b)
 	if (s->state.phase == SWITCH_NONE && has_grpc(b))
 		e = switch_session_set_phase(s, SWITCH_MIRRORING);
 	if (e == ERR_OK && (e = catch_up(b)) == ERR_OK &&
-	    (e = save_record(b)) == ERR_OK &&
+	    (e = fail_here(transaction_write(
+		 s->store, begin_record, &b->record))) == ERR_OK &&
 	    (e = switch_session_set_phase(s, SWITCH_TURNING_BACK)) == ERR_OK)
 		puts("this node refuses writes from now on");
 	return e;
@@ -278,7 +302,8 @@ send_and_verify(struct back *b)
 	enum err e = drain(b);
 
 	ctl_progress_end(&b->progress);
-	if (e != ERR_OK)
+	if (e != ERR_OK ||
+	    (e = fail_mirror(b, mirror_save(b->mirror))) != ERR_OK)
 		return e;
 	printf("%" PRIu64 " events sent\n", mirror_sent(b->mirror));
 	e = comparison_finish(b->comparison, &b->differ);
@@ -302,6 +327,9 @@ replace_groups(struct back *b)
 		    (e = save_record(b)) != ERR_OK)
 			return e;
 	}
+	/* Other numbers are a loss or a difference, and that needs --force. */
+	b->turn.may_be_renumbered =
+	    b->options->force || mirror_lost(b->mirror) > 0;
 	c.is_cleared = b->record.is_cleared;
 	c.attempt = b->record.attempt;
 	if ((e = way_back_groups_create(&b->turn, &c)) != ERR_OK)

@@ -265,7 +265,7 @@ search_index(struct search *s)
 }
 
 static enum err
-search_output(struct search *s)
+search_near(struct search *s)
 {
 	const struct handled *h = &s->handled;
 	struct rpc_read r = {
@@ -279,18 +279,39 @@ search_output(struct search *s)
 	return search_back(s, r);
 }
 
+/*
+ * As a rule the last handled event has the same number there.  A group may also
+ * begin at a number that no event has yet.
+ */
+static enum err
+search_stream(struct search *s)
+{
+	const struct handled *h = &s->handled;
+	const enum err e = read_and_judge(
+	    s, &(struct rpc_read){
+		   .stream = h->feed, .number = h->next - 1, .count = 2});
+	const size_t n = s->page.n;
+
+	if (e != ERR_OK)
+		return e;
+	if (h->next <= h->end &&
+	    (n == 0 || s->page.events[0].line.event.number != h->next - 1 ||
+		s->standings[0] != STANDING_SETTLED ||
+		(n > 1 && s->standings[1] != STANDING_PENDING)))
+		return search_near(s);
+	s->found = (struct peer_checkpoint){
+	    .has_progress = true, .number = h->next - 1};
+	return ERR_OK;
+}
+
 static enum err
 search_feed(struct search *s)
 {
-	const struct handled *h = &s->handled;
-
-	switch (h->kind) {
+	switch (s->handled.kind) {
 	case FEED_STREAM:
-		s->found = (struct peer_checkpoint){
-		    .has_progress = true, .number = h->next - 1};
-		return ERR_OK;
+		return search_stream(s);
 	case FEED_OUTPUT:
-		return search_output(s);
+		return search_near(s);
 	case FEED_INDEX:
 		return search_index(s);
 	case FEED_ALL:

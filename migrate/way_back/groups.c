@@ -386,7 +386,7 @@ static enum err
 create_one(struct pass *p)
 {
 	const struct open_group *g = &p->group;
-	uint64_t parked = 0;
+	struct parked_counts parked = {0};
 	enum err e = ERR_OK;
 
 	if (peer_groups_refuse(&g->key, &g->rec) != NULL)
@@ -397,10 +397,15 @@ create_one(struct pass *p)
 		printf("%s exists there, and keeps its progress\n", p->title);
 	if (e == ERR_OK && (p->creation->is_cleared || !is_there(p)))
 		e = way_back_parked_send(
-		    &p->turn->context, &g->key, &p->creation->attempt, &parked);
-	if (parked > 0)
-		printf("  with %" PRIu64 " parked message%s\n", parked,
-		    parked == 1 ? "" : "s");
+		    p->turn, &g->key, &p->creation->attempt, &parked);
+	if (parked.sent > 0)
+		printf("  with %" PRIu64 " parked message%s\n", parked.sent,
+		    parked.sent == 1 ? "" : "s");
+	if (parked.left > 0)
+		briefing_add(&p->turn->briefing, BRIEFING_TASK,
+		    "see to %" PRIu64 " message%s that %s has parked here: the "
+		    "old server has no such event",
+		    parked.left, parked.left == 1 ? "" : "s", p->title);
 	if (e != ERR_OK)
 		ctl_text_fail(0, "%s has not gone back", p->title);
 	return e == ERR_INVALID && p->creation->skips_failures ? ERR_OK : e;

@@ -10,6 +10,7 @@
 #include "lib/json/string.h"
 #include "migrate/kurrentdb/event_page.h"
 #include "migrate/way_back/handled.h"
+#include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/link_format.h"
@@ -49,6 +50,15 @@ cause_of(const struct event *ev)
 	if (slice_is(ev->type, LINK_TYPE))
 		return ev->data;
 	return id.kind == JSON_KIND_STRING ? id.text : slice("", 0);
+}
+
+bool
+handled_is_same(const struct event *here, const struct event *there)
+{
+	return guid_cmp(&here->id, &there->id) == 0 ||
+	       (handled_is_output(here) && slice_eq(here->type, there->type) &&
+		   slice_eq(here->data, there->data) &&
+		   slice_eq(cause_of(here), cause_of(there)));
 }
 
 /* The position that lies so many events before the first pending one. */
@@ -218,17 +228,73 @@ followed_until(const struct inquiry *q, struct slice stream)
 	    json_object_getn(q->handled->followed, stream.p, stream.n));
 }
 
+/*
+ * After a foreign write, or an event that was not sent, a stream has other
+ * numbers there.  ERR_NO_EVENT: it does not know the id, and *number stays.
+ */
+static enum err
+renumber(struct inquiry *q, const struct stream_record *r,
+    const struct guid *id, int64_t *number)
+{
+	struct event here = {.number = *number};
+	enum err e = *number > r->last
+			 ? ERR_NO_EVENT
+			 : tbl_events_get(q->tx, q->page, r->id, &here);
+
+	if (e == ERR_OK && guid_cmp(&here.id, id) == 0)
+		return ERR_OK;
+	if ((e != ERR_OK && e != ERR_NO_EVENT) ||
+	    (e = tbl_event_ids_get(q->tx, r->id, id, &here.number)) != ERR_OK)
+		return e;
+	if (here.number > r->last)
+		return ERR_NO_EVENT;
+	*number = here.number;
+	return ERR_OK;
+}
+
+/* An entry of an index names its event as its cause. */
+static struct guid
+id_of_event(const struct inquiry *q)
+{
+	const struct json_value v = metadata_member(q->record, "$causedBy");
+	struct guid id;
+
+	return q->handled->kind == FEED_INDEX && v.kind == JSON_KIND_STRING &&
+		       guid_parse(&id, slice(v.text.p + 1, v.text.n - 2))
+		   ? id
+		   : q->record->id;
+}
+
+/* A stream's events arrive in order. */
+static enum err
+judge_in_stream(struct inquiry *q)
+{
+	int64_t number = q->record->number;
+	struct stream_record r;
+	enum err e = tbl_streams_get(q->tx, q->handled->feed, &r);
+
+	if (e == ERR_OK &&
+	    (e = renumber(q, &r, &q->record->id, &number)) == ERR_OK)
+		q->standing = number < q->handled->next ? STANDING_SETTLED
+							: STANDING_PENDING;
+	return e;
+}
+
 /* What never was here, such as output that Rill has not computed, is pending.
  */
 static enum err
 judge_event(struct inquiry *q, struct slice stream, int64_t number)
 {
+	const struct guid id = id_of_event(q);
 	struct event here = {.number = number};
 	struct stream_record r;
 	enum err e = tbl_streams_get(q->tx, stream, &r);
 
+	if (e == ERR_OK &&
+	    (e = renumber(q, &r, &id, &here.number)) == ERR_NO_EVENT)
+		e = ERR_OK;
 	if (e == ERR_NO_STREAM ||
-	    (e == ERR_OK && !r.is_deleted && number > r.last)) {
+	    (e == ERR_OK && !r.is_deleted && here.number > r.last)) {
 		q->standing = STANDING_DOUBTFUL;
 		return ERR_OK;
 	}
@@ -393,6 +459,8 @@ judge_record(struct inquiry *q, const struct event_line *l)
 		return judge_entry(q);
 	if (l->stream.n > STREAM_MAX_META_NAME || l->event.number < 0)
 		return ERR_NO_STREAM;
+	if (q->handled->kind == FEED_STREAM)
+		return judge_in_stream(q);
 	return name_is_system(l->stream)
 		   ? judge_system_event(q, l->stream)
 		   : judge_event(q, l->stream, l->event.number);
@@ -426,7 +494,6 @@ handled_judge(const struct handled *h, const struct event_page *records,
 	    .page = page_new()};
 	enum err e;
 
-	assert(h->kind != FEED_STREAM);
 	e = transaction_read(h->store, judge_page, &q);
 	page_free(&q.page);
 	return e;

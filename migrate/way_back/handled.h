@@ -3,7 +3,7 @@
  *
  * The reader has handled all places of a feed below one.  The old server has
  * the same events at other places, and not quite in the same order, so each of
- * its records is looked up here by stream and number.  Each server computes the
+ * its records is looked up here by stream and id.  Each server computes the
  * output of projections by itself, which is therefore known only by its cause.
  */
 #ifndef MIGRATE_WAY_BACK_HANDLED_H
@@ -21,7 +21,7 @@ struct json_t;
 struct store;
 
 enum feed_kind {
-	FEED_STREAM, /* it has the same numbers on both servers */
+	FEED_STREAM, /* it has the same events on both servers, in order */
 	FEED_OUTPUT, /* a stream that a projection writes */
 	FEED_INDEX,
 	FEED_ALL
@@ -71,5 +71,8 @@ enum err handled_judge(
 
 /* Whether a projection of Rill's has written it. */
 bool handled_is_output(const struct event *);
+
+/* Whether the old server's event is this one, or its own output for it. */
+bool handled_is_same(const struct event *here, const struct event *there);
 
 #endif

@@ -384,6 +384,18 @@ mirror_why(const struct mirror *m)
 	return m->state.why;
 }
 
+enum err
+mirror_save(struct mirror *m)
+{
+	return save(m);
+}
+
+enum mirror_cause
+mirror_stop(const struct mirror *m)
+{
+	return m->state.stop;
+}
+
 bool
 mirror_is_caught_up(const struct mirror *m)
 {

@@ -55,6 +55,12 @@ enum err mirror_step(struct mirror *);
 /* A sentence for the user, until the next call. */
 const char *mirror_why(const struct mirror *);
 
+/* Store the progress now, so that a rollback to before it is noticed. */
+enum err mirror_save(struct mirror *);
+
+/* After ERR_CONFLICT: why it has stopped. */
+enum mirror_cause mirror_stop(const struct mirror *);
+
 /*
  * Whether the last step has succeeded, and the peer has confirmed all that was
  * acknowledged here when that step began.

@@ -11,15 +11,20 @@
 
 struct group_key;
 struct guid;
-struct migrate_context;
+struct turn;
+
+struct parked_counts {
+	uint64_t sent;
+	uint64_t left; /* their events are not on the old server */
+};
 
 /*
- * Append those that are parked here, and add their number to *n.  The links get
- * new ids, since the server would take one that it knows for a retry; the same
- * attempt makes the same ids.  Fails as peer_append() and transaction_read(),
- * and reports that.
+ * Append those that are parked here, with the numbers that their events have
+ * there.  The links get new ids, since the server would take one that it knows
+ * for a retry; the same attempt makes the same ids.  Fails as peer_append(),
+ * lookup_stream() and transaction_read(), and reports that.
  */
-enum err way_back_parked_send(const struct migrate_context *,
-    const struct group_key *, const struct guid *attempt, uint64_t *n);
+enum err way_back_parked_send(const struct turn *, const struct group_key *,
+    const struct guid *attempt, struct parked_counts *);
 
 #endif

@@ -15,6 +15,7 @@ struct turn {
 	struct checkpoints checkpoints;
 	struct briefing briefing;
 	bool has_switched; /* so all of the old server's groups came here */
+	bool may_be_renumbered; /* a stream of clients, on the old server */
 };
 
 #endif

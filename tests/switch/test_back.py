@@ -181,6 +181,37 @@ def test_a_repeat_adds_what_is_missing_and_spares_what_is_in_use(old, new):
     assert old.client.info("order-1", "first").parked == 1
 
 
+def test_a_repeat_sends_again_what_a_rollback_has_taken(old, new):
+    fill(old, "order-1", 0)
+    new.switch("over", old.url)
+    old.snapshot()
+    fill(new, "order-1", 1, 2)
+    new.client.create("order-1")
+    kill_at(new, old, "Subscriptions/Create")
+    old.roll_back()
+    assert "0 differ" in new.switch("back", "--force")
+    assert received(old, "order-1", "billing", 2) == [0, 1, 2]
+
+    # Nor is the earlier switch taken for a new one.
+    fill(old, "order-1", 3)
+    assert "empty store" in new.switch("over", old.url, status=65)
+    new.switch("finish", "--force")
+    assert "empty store" in new.switch("over", old.url, status=65)
+
+
+def test_parked_messages_follow_their_events_to_other_numbers(old, start_server):
+    new = start_server(NewNode, *PROJECTING)
+    new.client.append("order-1", event(b"0", metadata=b'{"$v": "1:0:0:4", "$projection": "sums"}'))
+    fill(new, "order-1", 1, 2, 3)
+    new.client.create("order-1")
+    define(new, "sums", "fromAll().when({})")
+    handle(new, "order-1", "billing", ["PARK", "PARK", None, None])
+    assert "see to 1 message that" in new.switch("back", old.url, "--force")
+    assert received(old, "order-1", "billing", 3) == [2, 3]
+    old.client.empty_parked("ReplayParked", "order-1")
+    assert received(old, "order-1", "billing", 1)[-1] == 1
+
+
 def test_after_reopening_it_starts_afresh(old, new):
     fill(new, "order-1", 0, 1)
     new.client.create("order-1")

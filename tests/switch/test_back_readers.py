@@ -72,6 +72,15 @@ def test_an_event_that_has_overtaken_others_is_not_missed(old, new, category):
     assert translate(new, old, f"$ce-{category}/4") == "4"
 
 
+def test_a_stream_with_other_numbers_goes_by_ids(old, new, category):
+    stream, events = f"{category}-a", [event() for _ in range(4)]
+    here = [append(new, stream, each) for each in events]
+    there = [append(old, stream, each) for each in events[1:]]
+    assert [translate(new, old, f"{stream}/{n}") for n in range(4)] == ["start", "0", "1", "2"]
+    assert translate(new, old, f"$ce-{category}/1") == "0"
+    assert translate(new, old, f"$all/{here[1]}") == pair(there[0])
+
+
 def test_at_an_event_that_was_not_sent_it_is_the_one_before(old, new, category):
     write(new, category, "a")
     own = append(new, "$" + category)
@@ -127,8 +136,10 @@ def test_a_projections_stream_goes_by_causes(old, new, name):
 
 
 def test_a_stream_keeps_its_numbers(old, new, name):
-    append(new, name, event(), event())
-    assert translate(new, old, f"{name}/1") == "1"
+    events = event(), event(), event()
+    for server in old, new:
+        append(server, name, *events)
+    assert [translate(new, old, f"{name}/{n}") for n in range(3)] == ["0", "1", "2"]
 
 
 def test_an_index_that_is_missing_there_is_read_from_the_start(old, new, category):
