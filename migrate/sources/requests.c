@@ -36,11 +36,11 @@ get_document(struct ctl_http *h, const char *path, int64_t timeout_ms)
 	return found;
 }
 
-bool
-remote_requires_login(const struct ctl_http *h)
+static bool
+admits_anonymous(const struct ctl_http *h, const char *stream, const char *path)
 {
 	struct ctl_http *anonymous = ctl_http_copy_anonymous(h);
-	struct rpc_read r = {.stream = slice_str(REMOTE_PROBE_STREAM),
+	struct rpc_read r = {.stream = slice_str(stream),
 	    .count = 1,
 	    .timeout_ms = REMOTE_TIMEOUT_MS};
 	struct ctl_call call = {0};
@@ -50,7 +50,7 @@ remote_requires_login(const struct ctl_http *h)
 	if (ctl_http_is_grpc(h)) {
 		e = rpc_read_get(anonymous, &r, &call, &page);
 	} else {
-		call.path = "/streams/" REMOTE_PROBE_STREAM;
+		call.path = path;
 		call.type = CTL_HTTP_ATOM;
 		do
 			e = ctl_http_call(anonymous, &call);
@@ -59,7 +59,21 @@ remote_requires_login(const struct ctl_http *h)
 	}
 	event_page_fini(&page);
 	ctl_http_close(&anonymous);
-	return e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED;
+	return e == ERR_OK || e == ERR_NO_STREAM || e == ERR_DELETED;
+}
+
+bool
+remote_requires_login(const struct ctl_http *h)
+{
+	return !admits_anonymous(
+	    h, REMOTE_PROBE_STREAM, "/streams/" REMOTE_PROBE_STREAM);
+}
+
+bool
+remote_is_open(const struct ctl_http *h)
+{
+	return admits_anonymous(
+	    h, "$" REMOTE_PROBE_STREAM, "/streams/%24" REMOTE_PROBE_STREAM);
 }
 
 static void

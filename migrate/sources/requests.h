@@ -27,6 +27,9 @@
  */
 bool remote_requires_login(const struct ctl_http *);
 
+/* Whether such a client may read even a system stream, as with --insecure. */
+bool remote_is_open(const struct ctl_http *);
+
 /* Whether it is KurrentDB, or Event Store from version 20 on. */
 bool remote_is_kurrentdb(struct ctl_http *);
 

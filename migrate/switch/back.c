@@ -143,12 +143,13 @@ open_mirror(struct back *b, bool is_forced)
 	const struct switch_session *s = b->session;
 	const struct mirror_options o = {.store = s->store,
 	    .http = b->turn.context.http,
+	    .conf = b->options->conf,
 	    .address = &s->peer,
 	    .opened_at = s->state.opened_at,
 	    .closed = s->state.closed,
 	    .dry_run = b->options->dry_run,
 	    .force = is_forced,
-	    .accepts_all = is_forced};
+	    .accepts_listed = is_forced};
 
 	mirror_close(&b->mirror);
 	return mirror_open(&b->mirror, &o);

@@ -52,6 +52,7 @@ open_mirror(struct switch_session *s, struct ctl_http **http, struct mirror **m,
     bool force)
 {
 	struct mirror_options o = {.store = s->store,
+	    .conf = s->options->conf,
 	    .address = &s->peer,
 	    .opened_at = s->state.opened_at,
 	    .closed = s->state.closed,

@@ -8,6 +8,7 @@
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/clock.h"
+#include "lib/config/conf.h"
 #include "lib/node_client/address.h"
 #include "lib/terminal/progress.h"
 #include "migrate/sources/requests.h"
@@ -37,6 +38,9 @@ struct mirror {
 	struct mirror_watch watch;
 	struct mirror_queue *queue;
 	struct mirror_page *page;
+	bool has_access_control; /* this node */
+	bool has_probed;         /* since the peer last failed */
+	bool accepts_listed;
 	bool may_save; /* the state is about this peer, and may be stored */
 	bool has_sent_rules, is_caught_up;
 	int64_t saved_ms, looked_ms;
@@ -119,7 +123,7 @@ find_start(struct mirror *m, const struct mirror_options *o, const char *name)
 	if (!s->rules.is_atom && is_known && s->mark.at.commit > 0)
 		e = mirror_watch_resume(&m->watch);
 	else if (!start.is_new && s->position == 0)
-		return mirror_watch_resume(&m->watch);
+		e = mirror_watch_resume(&m->watch);
 	if (e != ERR_NO_EVENT)
 		return e;
 	if (!is_same) {
@@ -135,14 +139,41 @@ apply_decision(struct mirror *m, const struct mirror_options *o)
 {
 	struct mirror_state *s = &m->state;
 	const enum mirror_cause stop = s->stop;
-	enum mirror_cause cause;
 
-	for (cause = CAUSE_CATEGORY_ACL; cause < CAUSE_FOREIGN; cause++)
-		if (o->accepts_all || (o->force && cause == stop))
-			s->rules.is_decided[cause] = true;
+	m->accepts_listed = o->accepts_listed;
+	if (o->force && stop >= CAUSE_CATEGORY_ACL && stop < CAUSE_FOREIGN)
+		s->rules.is_decided[stop] = true;
 	return o->force && stop == CAUSE_FOREIGN
 		   ? mirror_watch_forgive(&m->watch)
 		   : ERR_OK;
+}
+
+/* It may have been started again with other settings. */
+static void
+probe_access(struct mirror *m)
+{
+	struct mirror_state *s = &m->state;
+
+	s->rules.is_peer_open = m->has_access_control &&
+				!s->rules.is_decided[CAUSE_OPEN_PEER] &&
+				remote_is_open(s->peer.http);
+	m->has_probed = true;
+}
+
+/*
+ * The server that the store was moved from may stay as open as the mirror first
+ * finds it.  It has the events already, or `switch over` has begun the mirror.
+ */
+static enum err
+accept_open_source(struct mirror_state *s)
+{
+	struct switchover now;
+	const enum err e = mirror_state_read(s, tbl_switchover_get, &now);
+
+	if (e == ERR_OK && (now.phase == SWITCH_MIRRORING ||
+			       (s->position > 0 && !s->rules.is_filling)))
+		s->rules.is_decided[CAUSE_OPEN_PEER] = true;
+	return e;
 }
 
 static enum err
@@ -169,14 +200,17 @@ mirror_open(struct mirror **out, const struct mirror_options *o)
 {
 	struct mirror *m = *out = xcalloc(1, sizeof(*m));
 	struct mirror_state *s = m->watch.state = &m->state;
+	bool is_first;
 	char *name;
 	enum err e;
 
 	s->store = o->store;
 	s->peer.http = o->http;
 	s->rules = (struct mirror_rules){.max_event_bytes = PEER_MAX_APPEND,
+	    .requires_sign_in = o->conf->sign_in == CONF_SIGN_IN_REQUIRED,
 	    .login = o->address->login,
 	    .password = o->address->password};
+	m->has_access_control = o->conf->sign_in != CONF_SIGN_IN_OFF;
 	m->queue = mirror_queue_new(s);
 	m->page = mirror_page_new(&s->rules);
 	s->rules.is_atom = !ctl_http_is_grpc(o->http);
@@ -186,11 +220,16 @@ mirror_open(struct mirror **out, const struct mirror_options *o)
 	if ((e = mirror_state_load(s)) != ERR_OK ||
 	    (e = mirror_state_read(s, renew_backlog, s)) != ERR_OK)
 		return e;
+	is_first = s->stored == NULL || s->opened_at != o->opened_at;
 	name = name_peer(o->address);
 	e = find_start(m, o, name);
 	free(s->peer_name);
 	s->peer_name = name;
 	if (e != ERR_OK || (e = apply_decision(m, o)) != ERR_OK)
+		return e;
+	probe_access(m);
+	if (is_first && s->rules.is_peer_open &&
+	    (e = accept_open_source(s)) != ERR_OK)
 		return e;
 	m->may_save = !o->dry_run;
 	if ((e = look_to_end(m)) == ERR_OK && o->force)
@@ -306,6 +345,8 @@ prepare(struct mirror *m)
 	for (i = 0; i < ARRAY_SIZE(rules) && !m->has_sent_rules; i++)
 		if ((e = send_rules(m, rules[i])) != ERR_OK)
 			return e;
+	if (m->queue->commit > 0 && (e = await_answers(m)) != ERR_OK)
+		return e;
 	m->has_sent_rules = true;
 	if (s->position < s->rules.backlog_end &&
 	    ((e = mirror_state_read(s, mirror_page_read_emptied, p)) !=
@@ -366,6 +407,8 @@ mirror_step(struct mirror *m)
 	m->queue->commit = 0;
 	if (clock_mono_ms() - m->looked_ms >= FRESH_MS)
 		e = look_to_end(m);
+	if (e == ERR_OK && !m->has_probed)
+		probe_access(m);
 	if (e == ERR_OK)
 		e = s->is_prepared ? send_page(m) : prepare(m);
 	if (e != ERR_OK)
@@ -373,8 +416,10 @@ mirror_step(struct mirror *m)
 	else if (s->is_prepared)
 		s->stop = CAUSE_NONE;
 	/* Of several nodes, the next call goes to another. */
-	if (e == ERR_UNAVAILABLE)
+	if (e == ERR_UNAVAILABLE) {
 		ctl_http_retry(s->peer.http, &s->peer.call, 0);
+		m->has_probed = false;
+	}
 	return save_if_due(m, e == ERR_BUSY ? ERR_OK : e);
 }
 
@@ -528,6 +573,7 @@ mirror_list_losses(
 {
 	struct mirror_loss_list *all = xmalloc(sizeof(*all));
 	struct mirror_page *p = mirror_page_new(&m->state.rules);
+	bool is_blocking[CAUSES] = {0};
 	const struct mirror_item *it;
 	enum err e;
 	size_t i;
@@ -539,6 +585,8 @@ mirror_list_losses(
 		p->from = p->next;
 		e = mirror_state_read(&m->state, mirror_page_read_all, p);
 		for (it = p->items; e == ERR_OK && it < p->items + p->n; it++) {
+			is_blocking[it->verdict.cause] |=
+			    it->verdict.fate == FATE_BLOCKED;
 			counts->blocked += it->verdict.fate == FATE_BLOCKED;
 			if (it->verdict.fate >= FATE_LOST)
 				mirror_losses_add(all, it->verdict.cause,
@@ -546,8 +594,11 @@ mirror_list_losses(
 		}
 	} while (e == ERR_OK && !p->is_last);
 	counts->lost = count_events(all);
-	for (i = 0; i < all->n; i++)
+	for (i = 0; i < all->n; i++) {
 		print_loss(lines, &all->all[i]);
+		if (m->accepts_listed && is_blocking[all->all[i].cause])
+			m->state.rules.is_decided[all->all[i].cause] = true;
+	}
 	mirror_page_free(&p);
 	free(all);
 	return e;

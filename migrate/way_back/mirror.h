@@ -17,6 +17,7 @@
 #include "migrate/way_back/mirror_fate.h"
 
 struct buf;
+struct conf;
 struct ctl_address;
 struct ctl_http;
 struct mirror;
@@ -25,13 +26,14 @@ struct store;
 /* All pointers are borrowed until mirror_close(). */
 struct mirror_options {
 	struct store *store;
+	const struct conf *conf;
 	struct ctl_http *http;             /* of handshake_open() */
 	const struct ctl_address *address; /* for which that was called */
 	uint64_t opened_at;                /* these two of switchover.h */
 	bool closed;
 	bool dry_run; /* nothing is written on either side, and no step taken */
 	bool force;   /* a person has decided on what stopped it last */
-	bool accepts_all; /* and on every event that would stop it */
+	bool accepts_listed; /* and on what mirror_list_losses() will name */
 };
 
 /*

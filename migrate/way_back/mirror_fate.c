@@ -34,7 +34,7 @@ static const struct {
 	"placeholder has its number"},
     [CAUSE_NO_HASH] = {"no_hash",
 	"has a password that KurrentDB cannot check, so the account keeps the "
-	"one that it had there, if any; set it again here"},
+	"one that it had there, but never changeit; set it again here"},
     [CAUSE_OWN_LOGIN] = {"own_login",
 	"is the mirror's own account, which keeps its password and rights on "
 	"the other server; change them there after going back"},
@@ -67,6 +67,9 @@ static const struct {
     [CAUSE_LINK] = {"link",
 	"has a link into a stream that fewer may read, which KurrentDB "
 	"resolves for all readers of the link"},
+    [CAUSE_OPEN_PEER] = {"open_peer",
+	"is protected here, but the other server has no access control, so "
+	"anyone can read it there"},
     [CAUSE_RENUMBERED] = {"renumbered",
 	"has other event numbers on the other server, so its events go to the "
 	"end of that stream"},

@@ -45,6 +45,7 @@ enum mirror_cause {
 	CAUSE_UNKNOWN_ROLE,
 	CAUSE_POLICY,
 	CAUSE_LINK,
+	CAUSE_OPEN_PEER,
 
 	/* Likewise, but only the peer can show these. */
 	CAUSE_RENUMBERED,
@@ -63,9 +64,11 @@ struct mirror_rules {
 	uint64_t backlog_end;
 	bool is_filling; /* the peer had none of those */
 	bool is_decided[CAUSES];
-	bool is_peer_closed;    /* there, $all means what $accounts does here */
-	bool is_atom;           /* it has no gRPC */
-	size_t max_event_bytes; /* as peer_event_size() counts */
+	bool is_peer_closed;   /* there, $all means what $accounts does here */
+	bool is_peer_open;     /* it has no access control, and this node has */
+	bool requires_sign_in; /* this node does */
+	bool is_atom;          /* it has no gRPC */
+	size_t max_event_bytes;       /* as peer_event_size() counts */
 	const char *login, *password; /* the mirror's; NULL: it has none */
 };
 

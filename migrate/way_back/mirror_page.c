@@ -4,9 +4,13 @@
 #include <sys/param.h>
 
 #include "lib/alloc.h"
+#include "lib/clock.h"
 #include "migrate/way_back/mirror_page.h"
+#include "store/access/access.h"
+#include "store/access/defaults.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
+#include "store/index/time_runs.h"
 #include "store/read/stream.h"
 
 #define PAGE_BYTES      ((size_t)8 << 20) /* and one event more */
@@ -65,12 +69,34 @@ check_acl_order(struct txn *tx, const struct mirror_page *p,
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
+/* There, events get new times, so $tb has to hide those that are too old. */
+static enum err
+find_live(struct txn *tx, const struct stream_record *r, struct mirror_item *it)
+{
+	const bool is_meta = name_is_meta(it->stream);
+	const struct slice base = is_meta ? name_base(it->stream) : it->stream;
+	struct age_search search = {.range = {r->id, r->first, r->last}};
+	struct settings s = r->settings;
+	enum err e = defaults_add_retention(tx, base, &s);
+
+	if (e != ERR_OK || s.max_age == 0 || r->is_deleted ||
+	    mirror_is_shared(base))
+		return e;
+	search.oldest = settings_limits(&s, r->last, clock_now_ticks()).oldest;
+	if (!is_meta && it->event.created >= search.oldest)
+		return ERR_OK;
+	if ((e = time_runs_skip_expired(tx, &search)) == ERR_OK &&
+	    search.range.from > r->first)
+		it->live = MIN(search.range.from, r->last + 1);
+	return e;
+}
+
 static enum err
 describe_stream(struct txn *tx, struct mirror_page *p, struct mirror_item *it)
 {
 	const bool is_meta = name_is_meta(it->stream);
 	struct stream_record r;
-	uint64_t position;
+	uint64_t position = 0;
 	bool is_late;
 	enum err e = tbl_streams_get(
 	    tx, is_meta ? name_base(it->stream) : it->stream, &r);
@@ -79,15 +105,38 @@ describe_stream(struct txn *tx, struct mirror_page *p, struct mirror_item *it)
 		return e == ERR_NO_STREAM && is_meta ? ERR_OK : e;
 	it->first = r.first;
 	it->is_deleted = r.is_deleted;
+	if ((e = find_live(tx, &r, it)) != ERR_OK)
+		return e;
 	if (!is_meta && it->event.number > 0)
 		e = tbl_events_position(
 		    tx, r.id, it->event.number - 1, &position);
 	it->lacks_previous = e == ERR_NO_EVENT;
+	it->begins_expired = !is_meta && it->event.number < it->live &&
+			     (it->event.number == r.first ||
+				 it->lacks_previous || position < p->from);
 	if ((e != ERR_OK && !it->lacks_previous) || r.settings.acl.n == 0)
 		return it->lacks_previous ? ERR_OK : e;
 	if ((e = check_acl_order(tx, p, it, &is_late)) != ERR_OK || !is_late)
 		return e;
 	return page_copy(p->texts, r.settings.acl, &it->late_acl);
+}
+
+/* An open peer gets only what nothing protects here. */
+static enum err
+block_if_protected(
+    struct txn *tx, const struct mirror_rules *r, struct mirror_item *it)
+{
+	struct stream s = {0};
+	const enum err e = access_lookup(tx, NULL, it->stream, &s);
+
+	if (e != ERR_OK && e != ERR_DENIED && e != ERR_NO_STREAM &&
+	    e != ERR_DELETED)
+		return e;
+	if (r->requires_sign_in || e == ERR_DENIED || s.settings.acl.n > 0 ||
+	    s.base.acl.n > 0)
+		it->verdict = (struct mirror_verdict){
+		    FATE_BLOCKED, CAUSE_OPEN_PEER, true};
+	return ERR_OK;
 }
 
 /* The entries from p->n on become items. */
@@ -104,6 +153,11 @@ add_items(struct txn *tx, struct mirror_page *p)
 		*it = (struct mirror_item){
 		    .stream = entry->stream, .event = entry->event};
 		e = mirror_classify(tx, p->rules, entry, &it->verdict);
+		if (e == ERR_OK && it->verdict.is_sent &&
+		    it->verdict.fate != FATE_BLOCKED &&
+		    p->rules->is_peer_open &&
+		    !p->rules->is_decided[CAUSE_OPEN_PEER])
+			e = block_if_protected(tx, p->rules, it);
 		if (e == ERR_OK && it->verdict.is_sent &&
 		    it->event.number != EVENT_NUMBER_TOMB)
 			e = describe_stream(tx, p, it);

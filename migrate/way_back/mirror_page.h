@@ -21,6 +21,8 @@ struct mirror_item {
 	struct event event;
 	struct mirror_verdict verdict;
 	int64_t first;         /* the lowest number that was not scavenged */
+	int64_t live;          /* those below have outlived $maxAge; 0: none */
+	bool begins_expired;   /* it is the stream's first such in the page */
 	bool is_deleted;       /* for good */
 	bool lacks_previous;   /* number: it was scavenged, or is in a gap */
 	bool is_emptied;       /* there is no event, only its future number */

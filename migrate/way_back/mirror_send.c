@@ -147,8 +147,10 @@ prepare_stream(struct mirror_queue *q, const struct mirror_item *it)
 	if (last < next - 1 && next > it->first)
 		mirror_losses_add(&q->state->losses, CAUSE_GAP, it->stream,
 		    it->event.position);
-	if (last < next - 1 || (it->late_acl.n > 0 && !it->is_emptied))
-		e = close_stream(q, it, last < it->first - 1 ? it->first : 0);
+	if (last < next - 1 || (it->late_acl.n > 0 && !it->is_emptied) ||
+	    it->begins_expired)
+		e = close_stream(
+		    q, it, MAX(last < it->first - 1 ? it->first : 0, it->live));
 	while (e == ERR_OK && ++last < next) {
 		placeholder = make_event(it, TYPE_SCAVENGED, last);
 		e = mirror_queue_add(q, it->stream, &placeholder);
@@ -260,7 +262,7 @@ send_event(struct mirror_queue *q, const struct mirror_item *it)
 		ev.id = it->event.id;
 	}
 	if (!is_renumbered(q, it->stream) &&
-	    (it->lacks_previous || it->late_acl.n > 0))
+	    (it->lacks_previous || it->late_acl.n > 0 || it->begins_expired))
 		e = prepare_stream(q, it);
 	if (e != ERR_OK || it->is_emptied)
 		return e;
@@ -294,9 +296,16 @@ notify(
 	return e == ERR_OK ? mirror_queue_add(q, notifications, &ev) : e;
 }
 
+static bool
+has_first_password(const struct account *a)
+{
+	return account_has_password(a, slice_str("changeit"), ACCOUNT_MIN_COST);
+}
+
 /*
  * Without a hash that KurrentDB can check, an account keeps the one that it has
- * there.  A new one gets that of a password that nobody knows.
+ * there.  A new one gets that of a password that nobody knows, and so does one
+ * that has the first password only there.
  */
 static enum err
 add_hash(struct mirror_queue *q, const struct mirror_item *it,
@@ -314,7 +323,8 @@ add_hash(struct mirror_queue *q, const struct mirror_item *it,
 		return ERR_OK;
 	changed = *a;
 	if (changed.kurrentdb_hash.n == 0 &&
-	    account_parse(&old, login, theirs) == ERR_OK)
+	    account_parse(&old, login, theirs) == ERR_OK &&
+	    (!has_first_password(old) || has_first_password(a)))
 		changed.kurrentdb_hash = old->kurrentdb_hash;
 	if (changed.kurrentdb_hash.n == 0) {
 		guid_random(&secret);
@@ -392,6 +402,7 @@ is_needless(const struct mirror_item *it, const struct settings *ours,
 		return settings_soft_deleted(ours) && settings_soft_deleted(s);
 	return mirror_is_revival(&it->event) &&
 	       !mirror_has_made(&theirs->event.id) &&
+	       it->live <= s->truncate_before &&
 	       (s->truncate_before == ours->truncate_before ||
 		   mirror_is_shared(name_base(it->stream))) &&
 	       s->max_count == ours->max_count && s->max_age == ours->max_age &&
@@ -399,18 +410,22 @@ is_needless(const struct mirror_item *it, const struct settings *ours,
 }
 
 /*
- * Placeholders, and what was scavenged here, stay hidden.  In a shared stream,
- * Rill's numbers mean nothing.
+ * Placeholders, and what was scavenged here or has expired, stay hidden.  In a
+ * shared stream, Rill's numbers mean nothing.
  */
 static int64_t
-choose_truncation(
-    const struct mirror_item *it, const struct settings *ours, int64_t theirs)
+choose_truncation(const struct mirror_queue *q, const struct mirror_item *it,
+    const struct settings *ours, int64_t theirs)
 {
+	int64_t least = ours->truncate_before;
+
 	if (settings_soft_deleted(ours))
 		return SETTINGS_SOFT_DELETED;
 	if (mirror_is_shared(name_base(it->stream)))
 		return theirs == SETTINGS_SOFT_DELETED ? 0 : theirs;
-	return MAX(ours->truncate_before, MIN(theirs, it->first));
+	if (!is_renumbered(q, name_base(it->stream)))
+		least = MAX(least, it->live);
+	return MAX(least, MIN(theirs, it->first));
 }
 
 static enum err
@@ -436,7 +451,7 @@ queue_metadata(struct mirror_queue *q, const struct mirror_item *it,
 	if (!slice_eq(it->late_acl, ours.acl))
 		c.acl = it->late_acl;
 	c.truncate_before =
-	    choose_truncation(it, &ours, theirs->settings.truncate_before);
+	    choose_truncation(q, it, &ours, theirs->settings.truncate_before);
 	c.sets_truncation = c.truncate_before != ours.truncate_before;
 	if (c.drops_own_members)
 		ev.metadata.n = 0;

@@ -112,8 +112,10 @@ mirror_state_stop(
 
 	s->stop = cause;
 	snprintf(s->why, sizeof(s->why),
-	    "the stream %s %s.  To %s, run `rillctl switch %s --force`",
-	    log_quote(quoted, stream), mirror_cause_text(cause),
+	    "%s%s %s.  To %s, run `rillctl switch %s --force`",
+	    stream.n > 0 ? "the stream " : "this store",
+	    stream.n > 0 ? log_quote(quoted, stream) : "",
+	    mirror_cause_text(cause),
 	    cause == CAUSE_ROLLBACK  ? "send that server what it lacks"
 	    : cause == CAUSE_FOREIGN ? "go on although the two differ"
 				     : "accept that from now on",
@@ -150,6 +152,14 @@ read_losses(struct mirror_loss_list *l, const json_t *all)
 	}
 }
 
+static void
+read_mark(struct peer_mark *mark, const json_t *d)
+{
+	mark->at.commit = (uint64_t)object_int(d, "commit");
+	mark->at.prepare = (uint64_t)object_int(d, "prepare");
+	guid_parse(&mark->id, slice_str(object_text(d, "id")));
+}
+
 /* A transaction_f. */
 static enum err
 get_document(struct txn *tx, void *state)
@@ -165,17 +175,15 @@ enum err
 mirror_state_load(struct mirror_state *s)
 {
 	const enum err e = mirror_state_read(s, get_document, s);
-	const json_t *d = s->stored, *mark = json_object_get(d, "mark"),
-		     *decided = json_object_get(d, "decided");
+	const json_t *d = s->stored, *decided = json_object_get(d, "decided");
 	size_t i;
 
 	s->peer_name = xstrdup(object_text(d, "peer"));
 	s->position = (uint64_t)object_int(d, "position");
 	s->opened_at = (uint64_t)object_int(d, "openedAt");
 	s->forgiven = (uint64_t)object_int(d, "forgiven");
-	s->mark.at.commit = (uint64_t)object_int(mark, "commit");
-	s->mark.at.prepare = (uint64_t)object_int(mark, "prepare");
-	guid_parse(&s->mark.id, slice_str(object_text(mark, "id")));
+	read_mark(&s->mark, json_object_get(d, "mark"));
+	read_mark(&s->anchor, json_object_get(d, "anchor"));
 	s->rules.backlog_end = (uint64_t)object_int(d, "backlogEnd");
 	s->rules.is_filling = object_flag(d, "isFilling");
 	s->is_prepared = object_flag(d, "isPrepared");
@@ -188,11 +196,20 @@ mirror_state_load(struct mirror_state *s)
 }
 
 static json_t *
+describe_mark(const struct peer_mark *mark)
+{
+	char id[GUID_TEXT_LEN + 1];
+
+	guid_print(id, &mark->id);
+	return json_pack("{sI sI ss}", "commit", (json_int_t)mark->at.commit,
+	    "prepare", (json_int_t)mark->at.prepare, "id", id);
+}
+
+static json_t *
 describe(const struct mirror_state *s)
 {
 	json_t *decided = json_array(), *losses = json_array();
 	const struct mirror_loss *loss;
-	char id[GUID_TEXT_LEN + 1];
 	enum mirror_cause cause;
 
 	for (cause = CAUSE_NONE + 1; cause < CAUSES; cause++)
@@ -205,16 +222,13 @@ describe(const struct mirror_state *s)
 			mirror_cause_name(loss->cause), "stream", loss->stream,
 			"events", (json_int_t)loss->events, "position",
 			(json_int_t)loss->position));
-	guid_print(id, &s->mark.id);
-	return json_pack("{sI ss sI s{sI sI ss} sI sI sb sb ss so so}",
-	    "position", (json_int_t)s->position, "peer", s->peer_name,
-	    "openedAt", (json_int_t)s->opened_at, "mark", "commit",
-	    (json_int_t)s->mark.at.commit, "prepare",
-	    (json_int_t)s->mark.at.prepare, "id", id, "forgiven",
-	    (json_int_t)s->forgiven, "backlogEnd",
-	    (json_int_t)s->rules.backlog_end, "isFilling", s->rules.is_filling,
-	    "isPrepared", s->is_prepared, "stop", mirror_cause_name(s->stop),
-	    "decided", decided, "losses", losses);
+	return json_pack("{sI ss sI so so sI sI sb sb ss so so}", "position",
+	    (json_int_t)s->position, "peer", s->peer_name, "openedAt",
+	    (json_int_t)s->opened_at, "mark", describe_mark(&s->mark), "anchor",
+	    describe_mark(&s->anchor), "forgiven", (json_int_t)s->forgiven,
+	    "backlogEnd", (json_int_t)s->rules.backlog_end, "isFilling",
+	    s->rules.is_filling, "isPrepared", s->is_prepared, "stop",
+	    mirror_cause_name(s->stop), "decided", decided, "losses", losses);
 }
 
 /* A transaction_f. */

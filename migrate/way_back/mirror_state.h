@@ -9,6 +9,8 @@
  *   "openedAt"    of the switch to which all this belongs
  *   "mark"        the peer's event that stands before all that were sent from
  *                 "position" on: "commit", "prepare" and "id"
+ *   "anchor"      the last event there that came from here, likewise; only a
+ *                 rollback removes it, since a scavenge leaves a stream's last
  *   "forgiven"    up to this commit, nothing there is a foreign write
  *   "backlogEnd", "isFilling", "isPrepared"
  *   "stop"        the cause of the last one, until a person has decided
@@ -57,7 +59,7 @@ struct mirror_state {
 	/* As in the document. */
 	char *peer_name;
 	uint64_t position, opened_at, forgiven;
-	struct peer_mark mark;
+	struct peer_mark mark, anchor;
 	bool is_prepared; /* what must precede the backlog has been sent */
 	enum mirror_cause stop;
 	struct mirror_loss_list losses;
@@ -76,7 +78,7 @@ enum err mirror_state_read(struct mirror_state *, transaction_f *, void *arg);
 /* Explain the outcome of the peer's last call, if it is an error; return it. */
 enum err mirror_state_check(struct mirror_state *, enum err);
 
-/* Stop until a person decides.  Returns ERR_CONFLICT. */
+/* Stop until a person decides; the name may be empty.  Returns ERR_CONFLICT. */
 enum err mirror_state_stop(
     struct mirror_state *, enum mirror_cause, struct slice stream);
 

@@ -41,6 +41,38 @@ rewind_to(struct mirror_watch *w, struct peer_mark mark)
 	buf_reset(&w->arrived);
 }
 
+/*
+ * Whether a read from a mark shows that its event is gone.  KurrentDB fails one
+ * that begins inside a record, or past its end.
+ */
+static bool
+has_lost(const struct mirror_state *s, const struct peer_mark *mark,
+    const struct event_page *page, enum err e)
+{
+	if (mark->at.commit == 0)
+		return false;
+	if (e != ERR_OK)
+		return page->n == 0 &&
+		       (s->peer.call.grpc_status == RPC_UNKNOWN ||
+			   e == ERR_INVALID);
+	return page->n == 0 || page->events[0].at.commit != mark->at.commit ||
+	       guid_cmp(&page->events[0].line.event.id, &mark->id) != 0;
+}
+
+/* ERR_NO_EVENT: the peer does not have it. */
+static enum err
+check_mark(struct mirror_state *s, const struct peer_mark *mark)
+{
+	const struct rpc_read r = {.position = mark->at, .count = 1};
+	struct event_page page;
+	enum err e = mirror_read_log(s, r, &page);
+
+	if (has_lost(s, mark, &page, e))
+		e = ERR_NO_EVENT;
+	event_page_fini(&page);
+	return e;
+}
+
 /* What the peer's newest events say. */
 struct survey {
 	uint64_t below;    /* an event from here on is no match */
@@ -257,6 +289,7 @@ begin_at(struct mirror_watch *w, const struct survey *v, uint64_t position)
 	s->position = position;
 	s->rules.is_filling = !v->has_events;
 	s->is_prepared = false;
+	s->anchor = v->mark;
 	s->forgiven = v->has_events ? MIN(s->forgiven, v->end) : v->end;
 	return e;
 }
@@ -277,6 +310,9 @@ mirror_watch_locate(struct mirror_watch *w, const struct mirror_start *start)
 		e = mirror_state_stop(s, CAUSE_FOREIGN, buf_slice(&v.foreign));
 	if (e == ERR_OK && !lacks_events)
 		e = check_gap(s, v.position, start->expected);
+	if (e == ERR_OK && !start->is_new &&
+	    (e = check_mark(s, &s->anchor)) == ERR_NO_EVENT)
+		e = mirror_state_stop(s, CAUSE_ROLLBACK, slice_str(""));
 	if (e == ERR_CONFLICT && start->force) {
 		lacks_events = true;
 		e = ERR_OK;
@@ -313,38 +349,14 @@ mirror_watch_forgive(struct mirror_watch *w)
 	return e;
 }
 
-/*
- * Whether a read from the cursor shows that its event is gone.  KurrentDB fails
- * one that begins inside a record, or past its end.
- */
-static bool
-has_lost_cursor(
-    const struct mirror_watch *w, const struct event_page *page, enum err e)
-{
-	const int status = w->state->peer.call.grpc_status;
-
-	if (w->cursor.at.commit == 0)
-		return false;
-	if (e != ERR_OK)
-		return page->n == 0 &&
-		       (status == RPC_UNKNOWN || e == ERR_INVALID);
-	return page->n == 0 ||
-	       page->events[0].at.commit != w->cursor.at.commit ||
-	       guid_cmp(&page->events[0].line.event.id, &w->cursor.id) != 0;
-}
-
 enum err
 mirror_watch_resume(struct mirror_watch *w)
 {
-	const struct rpc_read r = {.position = w->state->mark.at, .count = 1};
-	struct event_page page;
-	enum err e = mirror_read_log(w->state, r, &page);
+	struct mirror_state *s = w->state;
+	const enum err e = check_mark(s, &s->mark);
 
-	rewind_to(w, w->state->mark);
-	if (has_lost_cursor(w, &page, e))
-		e = ERR_NO_EVENT;
-	event_page_fini(&page);
-	return e;
+	rewind_to(w, s->mark);
+	return e == ERR_OK ? check_mark(s, &s->anchor) : e;
 }
 
 static int
@@ -353,6 +365,20 @@ compare_positions(const void *a, const void *b)
 	const struct sighting *x = a, *y = b;
 
 	return (x->position > y->position) - (x->position < y->position);
+}
+
+/* A revival replaces metadata, which a scavenge may then remove. */
+static bool
+is_anchor(const struct mirror_watch *w, const struct migrate_event *ev,
+    const struct sighting *sighting)
+{
+	const struct mirror_state *s = w->state;
+
+	if (s->rules.is_atom || !log_position_is_before(s->anchor.at, ev->at))
+		return false;
+	return sighting->kind >= SIGHTING_MADE ||
+	       (name_is_meta(ev->line.stream) &&
+		   sighting->base == w->previous.base);
 }
 
 /* Rules are sent ahead of their turn, and the peer is asked about each. */
@@ -374,6 +400,8 @@ take_event(struct mirror_watch *w, const struct migrate_event *ev,
 	if (sighting->kind == SIGHTING_OURS &&
 	    sighting->position >= s->position && !mirror_is_rule(stream))
 		buf_add(&w->arrived, sighting, sizeof(*sighting));
+	if (is_anchor(w, ev, sighting))
+		s->anchor = mark_of(ev);
 	mirror_match_follow(&w->previous, sighting);
 	w->cursor = mark_of(ev);
 	return ERR_OK;
@@ -447,7 +475,7 @@ look_by_grpc(struct mirror_watch *w)
 	size_t i;
 
 	w->is_at_end = false;
-	if (has_lost_cursor(w, &m.page, e)) {
+	if (has_lost(s, &w->cursor, &m.page, e)) {
 		mirror_match_end(&m);
 		return find_cursor_again(w);
 	}

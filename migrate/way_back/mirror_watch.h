@@ -26,7 +26,8 @@ struct mirror_watch {
 /*
  * Set the state's position and mark from the peer's newest event that this
  * store has, or else to the beginning.  The peer must have all of the
- * applications' events below "expected", unless it is new and has none.
+ * applications' events below "expected", unless it is new and has none; and
+ * unless it is new, the state's anchor.
  *
  * ERR_CONFLICT: it lacks one, or has others; with force these go on.
  * ERR_INVALID: it is this node.
@@ -39,7 +40,7 @@ struct mirror_start {
 enum err mirror_watch_locate(
     struct mirror_watch *, const struct mirror_start *);
 
-/* Go on from the state's mark.  ERR_NO_EVENT: the peer does not have that. */
+/* Go on from the state's mark.  ERR_NO_EVENT: that or the anchor is gone. */
 enum err mirror_watch_resume(struct mirror_watch *);
 
 /* Take nothing that the peer has by now for a foreign write. */
