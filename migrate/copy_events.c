@@ -271,7 +271,7 @@ copy_event(struct migration *m, struct migrate_event *ev)
 static enum err
 advance_checkpoint(struct migration *m, const char *cursor)
 {
-	size_t before;
+	size_t before, added;
 	enum err e;
 
 	memcpy(m->checkpoint.cursor, cursor, sizeof(m->checkpoint.cursor));
@@ -286,8 +286,10 @@ advance_checkpoint(struct migration *m, const char *cursor)
 	before = import_batch_count(m->batch);
 	if ((e = migrate_checkpoint_add(&m->checkpoint, m->batch)) != ERR_OK)
 		return e;
-	m->counts.written -= import_batch_count(m->batch) - before;
-	return batches_write(m);
+	added = import_batch_count(m->batch) - before;
+	if ((e = batches_write(m)) == ERR_OK)
+		m->counts.written -= added;
+	return e;
 }
 
 static enum err

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 
 #include "lib/array_size.h"
@@ -131,6 +132,21 @@ default_acl_write(struct store *st)
 	return e;
 }
 
+bool
+default_acl_was_written(struct store *st)
+{
+	static const char role[] = "\"" ROLE_ACCOUNTS "\"";
+	struct buf now = {0};
+	int64_t number;
+	const bool was_written =
+	    own_event_read(st, slice_str(SETTINGS), &now, &number) == ERR_OK &&
+	    !buf_failed(&now) && now.n > 0 &&
+	    memmem(now.p, now.n, role, strlen(role)) != NULL;
+
+	buf_fini(&now);
+	return was_written;
+}
+
 /* A transaction_f.  ERR_NO_STREAM: it was never turned on, nor off. */
 static enum err
 find_case_setting(struct txn *tx, void *unused)
@@ -215,6 +231,8 @@ default_acl_warn(const struct ctl_http *http, struct store *st)
 		printf("the source server %s an account, but here anyone can "
 		       "read and write\n"
 		       "streams that have no access list: use --closed to keep "
-		       "them protected\n",
+		       "them protected\n"
+		       "from the first copy on, or set \"sign_in\" to "
+		       "\"required\" in rill.json\n",
 		    http == NULL ? "may have required" : "requires");
 }

@@ -37,6 +37,9 @@ char *default_acl_add(struct slice settings);
  */
 enum err default_acl_write(struct store *);
 
+/* Whether $settings name the role for that, which only Rill has. */
+bool default_acl_was_written(struct store *);
+
 /*
  * KurrentDB compares names exactly: have this store do so if that is the other
  * server or http is NULL, unless the setting was made here before.  Returns as

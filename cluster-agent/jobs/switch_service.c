@@ -27,6 +27,7 @@
 #include "store/process/background_job.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
+#include "store/process/switch_home.h"
 #include "store/process/switch_lock.h"
 #include "store/process/transaction.h"
 
@@ -44,6 +45,7 @@ struct service {
 	unsigned int failures; /* in a row */
 	int64_t next_ms;       /* no child starts before */
 	int64_t failed;        /* when its status was written, in ticks */
+	int64_t began;         /* this job, likewise; 0: not yet */
 	char why[JOB_WHY_SIZE];
 };
 
@@ -307,18 +309,43 @@ tend_child(struct background_job *job, const struct switch_report *r, int lock)
 	return run_child(job, s, r->state.phase, lock);
 }
 
+/*
+ * A replica whose master has worked since it started is a member of the real
+ * cluster, wherever its disk has come from.
+ */
+static enum err
+tend_replica(struct background_job *job, const struct switch_report *r)
+{
+	const struct agent *a = job->arg;
+	struct service *s = background_job_state(job, sizeof(*s));
+
+	if (s->began == 0)
+		s->began = clock_now_ticks();
+	return switch_home_settle(a->store, a->conf,
+	    r->written > s->began && switch_report_health(r) == SWITCH_RUNNING,
+	    &(bool){false});
+}
+
 enum err
 switch_service_step(struct background_job *job)
 {
 	const struct agent *a = job->arg;
 	struct switch_report r;
+	struct role_view view;
 	enum err e;
 	int lock;
 
-	if (!role_is_master(a->role, NULL) || !store_is_open(a->store))
+	role_look(a->role, &view);
+	if ((view.kind != ROLE_MASTER && view.kind != ROLE_REPLICA) ||
+	    !store_is_open(a->store))
 		return ERR_OK;
-	if ((e = transaction_read(a->store, switch_report_get, &r)) != ERR_OK ||
-	    !switch_phase_has_service(r.state.phase) || r.status.is_stopped)
+	e = transaction_read(a->store, switch_report_get, &r);
+	if (view.kind == ROLE_REPLICA)
+		return e == ERR_OK && r.state.phase != SWITCH_NONE
+			   ? tend_replica(job, &r)
+			   : ERR_OK;
+	if (e != ERR_OK || !switch_phase_has_service(r.state.phase) ||
+	    r.status.is_stopped)
 		return e;
 	if ((lock = switch_lock_open(a->conf->data)) < 0) {
 		job->why =

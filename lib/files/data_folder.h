@@ -35,6 +35,9 @@
 #define DATA_IS_COPY          "is-copy"
 #define DATA_OLD_MASTER_DRAFT "master.new"
 
+/* Tells a node in a switch from its clone: see switch_home.h. */
+#define DATA_SWITCH_HOME "switch.home"
+
 /* Disk space that is held in reserve: see ballast.h. */
 #define DATA_BALLAST "ballast"
 

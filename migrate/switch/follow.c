@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <jansson.h>
 #include <limits.h>
 #include <stdio.h>
@@ -13,6 +14,7 @@
 #include "lib/node_client/http.h"
 #include "lib/terminal/text.h"
 #include "migrate/comparison/comparison.h"
+#include "migrate/default_acl.h"
 #include "migrate/history/continuity.h"
 #include "migrate/kurrentdb/folder.h"
 #include "migrate/run.h"
@@ -133,6 +135,21 @@ check_source(struct migration *m)
 	    "use `rillctl migrate --follow`");
 }
 
+/* ACLs that admit everybody are closed only while they are copied. */
+static bool
+is_too_late_to_close(const struct migration *m, enum store_origin origin)
+{
+	const struct follower *f = m->options->arg;
+	const struct switch_session *s = f->session;
+
+	if (!s->options->closed || s->state.closed ||
+	    m->options->conf->sign_in == CONF_SIGN_IN_REQUIRED ||
+	    (origin == STORE_IS_EMPTY && !m->checkpoint.exists))
+		return false;
+	return s->state.phase == SWITCH_FOLLOWING ||
+	       !default_acl_was_written(s->store);
+}
+
 static enum err
 check_store(struct migration *m)
 {
@@ -154,6 +171,12 @@ check_store(struct migration *m)
 		    "server's, or only some of them; check the address, or "
 		    "follow with an empty store",
 		    m->checkpoint.earlier);
+	if (is_too_late_to_close(m, origin))
+		return ctl_text_fail(ERR_INVALID,
+		    "events were copied without --closed, and their ACLs may "
+		    "admit everybody.  To let nobody in without an account, "
+		    "set \"sign_in\" to \"required\" in rill.json and restart, "
+		    "or follow with an empty store and --closed");
 	return m->checkpoint.exists ? continuity_resume(m) : ERR_OK;
 }
 
@@ -197,9 +220,10 @@ report_folder(
 	count_rate(f, m->read);
 	f->status.lag_events = m->standing.lag_events;
 	f->status.lag_ms = m->standing.lag_ms;
-	f->status.is_waiting = !m->standing.has_begun;
+	f->status.is_checking = !m->standing.has_begun;
 	snprintf(f->status.sentence, sizeof(f->status.sentence),
-	    "It is copying the other server's folder.");
+	    "It is %s the other server's folder.",
+	    f->status.is_checking ? "checking" : "copying");
 	switch_session_report(f->session, &f->status);
 	return ERR_OK;
 }
@@ -241,6 +265,42 @@ check_folder(char resolved[PATH_MAX], const char *path)
 		ctl_text_fail(0, "%s", error.why);
 	folder_close(&folder);
 	return error.code;
+}
+
+/*
+ * The folder must have the server's first event, if its closed chunks reach so
+ * far.  What is not seen in a moment is left to the check after the copy.
+ */
+static enum err
+match_folder(const struct preflight *server, const char *folder)
+{
+	const struct folder_reading reading = {
+	    .is_running = true, .limit = UINT64_MAX};
+	const int64_t deadline = clock_mono_ms() + SAMPLE_MS;
+	struct migrate_source *source =
+	    migrate_source_open_folder(folder, "", false, &reading);
+	bool is_found = false, is_past = false;
+	struct event_page *page;
+	enum err e;
+	size_t i;
+
+	do {
+		e = migrate_source_next(source, &page);
+		for (i = 0; e == ERR_OK && i < page->n; i++) {
+			is_found |= guid_cmp(&page->events[i].line.event.id,
+					&server->sample.id) == 0;
+			is_past |=
+			    page->events[i].at.commit > server->sample.commit;
+		}
+	} while (e == ERR_OK && page->n > 0 && !is_found && !is_past &&
+		 clock_mono_ms() < deadline);
+	migrate_source_close(&source);
+	if (e != ERR_OK || is_found || !is_past)
+		return e;
+	return ctl_text_fail(ERR_INVALID,
+	    "%s lacks this server's first event; give the folder of the server "
+	    "at that address, or leave out --folder",
+	    folder);
 }
 
 static int
@@ -286,6 +346,16 @@ get_folder_due(struct txn *tx, void *is_due)
 	return e;
 }
 
+static int
+stop_following(struct follower *f, const char *why)
+{
+	f->status.is_stopped = true;
+	snprintf(f->status.sentence, sizeof(f->status.sentence), "%.*s",
+	    SWITCH_SENTENCE_SIZE - 1, why);
+	switch_session_report(f->session, &f->status);
+	return SWITCH_EXIT_STOPPED;
+}
+
 /* Once the service has begun, the folder has nothing to add. */
 static int
 enter_phase(struct switch_session *s, struct migration *m, const char *folder)
@@ -308,6 +378,11 @@ enter_phase(struct switch_session *s, struct migration *m, const char *folder)
 		if ((e = check_store(m)) == ERR_OK)
 			e = fail_store(transaction_write(
 			    s->store, put_folder_due, &(bool){false}));
+		else if (e == ERR_INVALID)
+			stop_following(m->options->arg,
+			    "The folder that was copied is not this server's. "
+			    "Give the address of the folder's server, or "
+			    "follow with an empty store.");
 	} else if (folder != NULL) {
 		puts("this store is past the folder's copy, and goes on from "
 		     "the server");
@@ -337,6 +412,12 @@ switch_follow_begin(struct switch_session *s)
 	f.options.closed |= o->closed;
 	if ((e = check_source(m)) == ERR_OK)
 		e = check_store(m);
+	if (e == ERR_OK && o->folder != NULL && !m->checkpoint.exists &&
+	    m->preflight.sample.stream[0] != '\0')
+		e = match_folder(&m->preflight, folder);
+	if (e == ERR_OK && !f.options.closed &&
+	    o->conf->sign_in != CONF_SIGN_IN_REQUIRED)
+		default_acl_warn(m->context.http, s->store);
 	if (e == ERR_OK && o->dry_run)
 		e = switch_session_check_phase(s, SWITCH_FOLLOWING);
 	status = e != ERR_OK || o->dry_run
@@ -390,8 +471,6 @@ explain_wait(const struct follower *f, const struct migrate_standing *standing)
 {
 	if (standing->trouble[0] != '\0')
 		return standing->trouble;
-	if (!standing->has_begun)
-		return "It is checking the other server's events.";
 	return f->cannot_compare ? "It copies, but cannot compare; see the log."
 				 : "";
 }
@@ -416,18 +495,14 @@ follow_page(
 	snprintf(status->sentence, sizeof(status->sentence), "%s",
 	    explain_wait(f, &m->standing));
 	status->is_waiting = status->sentence[0] != '\0';
+	status->is_checking = !status->is_waiting && !m->standing.has_begun;
+	if (status->is_checking)
+		snprintf(status->sentence, sizeof(status->sentence),
+		    "It reads the other server's events once to check them, "
+		    "before it copies them: %" PRIu64 " MiB so far.",
+		    m->preflight.bytes >> 20);
 	switch_session_report(f->session, status);
 	return ERR_OK;
-}
-
-static int
-stop_following(struct follower *f, const char *why)
-{
-	f->status.is_stopped = true;
-	snprintf(f->status.sentence, sizeof(f->status.sentence), "%.*s",
-	    SWITCH_SENTENCE_SIZE - 1, why);
-	switch_session_report(f->session, &f->status);
-	return SWITCH_EXIT_STOPPED;
 }
 
 /* The figures of the last run hold until this one has its own. */

@@ -58,13 +58,12 @@ look_out(void *lookout)
 static enum err
 await_original(struct switch_session *s)
 {
-	struct switch_status held = {.is_waiting = true};
+	struct switch_status held;
 	enum err e;
 
-	while ((e = switch_session_check_original(s, held.sentence)) ==
-	       ERR_DENIED) {
+	while ((e = switch_session_find_hold(s, &held)) == ERR_DENIED) {
 		switch_session_report(s, &held);
-		if (!ctl_progress_sleep(HELD_MS))
+		if (held.is_stopped || !ctl_progress_sleep(HELD_MS))
 			break;
 	}
 	return e;
@@ -73,14 +72,16 @@ await_original(struct switch_session *s)
 static int
 work(struct switch_session *s)
 {
-	enum err e = ERR_OK;
+	enum err e;
 
-	if (s->state.phase == SWITCH_MIRRORING)
-		e = await_original(s);
-	if (e == ERR_OK)
-		e = switch_session_load_peer(s);
-	if (e != ERR_OK)
-		return ctl_http_exit(e);
+	if (s->state.phase == SWITCH_MIRRORING &&
+	    (e = await_original(s)) != ERR_OK)
+		return s->report.status.is_stopped
+			   ? ctl_text_fail(SWITCH_EXIT_STOPPED, "%s",
+				 s->report.status.sentence)
+			   : ctl_http_exit(e);
+	if ((e = switch_session_load_peer(s)) != ERR_OK)
+		return e == ERR_DENIED ? SWITCH_EXIT_STOPPED : ctl_http_exit(e);
 	if (!s->has_peer)
 		return ctl_text_fail(SWITCH_EXIT_STOPPED,
 		    "the store has lost the other server's address");

@@ -20,6 +20,7 @@
 #include "store/bdb/tables/connector_hold.h"
 #include "store/process/release_check.h"
 #include "store/process/store.h"
+#include "store/process/switch_home.h"
 #include "store/process/switch_lock.h"
 #include "store/process/transaction.h"
 
@@ -204,6 +205,25 @@ switch_session_take(struct switch_session *s)
 	"This node is a copy, and must not write to its original's other " \
 	"server."
 
+#define CLONE_SENTENCE                                                         \
+	"This store has another folder, address or machine than the one that " \
+	"the mirror was started on, so it may be a clone. If it is the only "  \
+	"one, run `rillctl switch mirror`. Else run `rillctl switch finish` "  \
+	"on the clone."
+
+static enum err
+settle_home(struct switch_session *s, bool moves_in, bool *is_clone)
+{
+	const struct conf *conf = s->options->conf;
+	const enum err e =
+	    switch_home_settle(s->store, conf, moves_in, is_clone);
+
+	if (e != ERR_OK)
+		ctl_text_fail(
+		    0, "%s/%s: %s", conf->data, DATA_SWITCH_HOME, err_text(e));
+	return e;
+}
+
 /* *login is NULL unless there is a new one to store. */
 static enum err
 prepare_phase(struct switch_session *s, enum switch_phase phase, json_t **login)
@@ -265,6 +285,8 @@ write_rows(struct txn *tx, void *rows)
 
 	if (e == ERR_OK)
 		e = switch_report_clear(tx);
+	if (e == ERR_OK)
+		e = switch_home_claim(tx, r->state.phase != SWITCH_NONE);
 	if (e != ERR_OK)
 		return e;
 	if (r->state.phase == SWITCH_NONE)
@@ -306,6 +328,8 @@ switch_session_set_phase(struct switch_session *s, enum switch_phase phase)
 	json_decref(r.login);
 	if (e != ERR_OK)
 		return e;
+	/* If this fails, the service tries again before it sends anything. */
+	settle_home(s, true, &(bool){false});
 	audit_phase(s, &r.state);
 	mutex_lock(&s->mutex);
 	s->state = r.state;
@@ -323,6 +347,7 @@ is_same_status(const struct switch_status *a, const struct switch_status *b)
 	       a->differences == b->differences &&
 	       (int)(a->compared * 100) == (int)(b->compared * 100) &&
 	       a->rate == b->rate && a->is_waiting == b->is_waiting &&
+	       a->is_checking == b->is_checking &&
 	       strcmp(a->sentence, b->sentence) == 0;
 }
 
@@ -369,27 +394,45 @@ is_held(int64_t hold, const json_t *login, const char *name)
 }
 
 enum err
-switch_session_check_original(
-    struct switch_session *s, char why[SWITCH_SENTENCE_SIZE])
+switch_session_find_hold(struct switch_session *s, struct switch_status *held)
 {
 	struct phase_rows r = {.login = NULL};
 	enum err e = fail_store(transaction_read(s->store, read_rows, &r));
 	const char *sentence = "";
+	bool is_clone = false;
 
-	if (s->options->conf->copy)
+	*held = (struct switch_status){.is_stopped = true};
+	if (e == ERR_OK)
+		e = settle_home(s, false, &is_clone);
+	if (s->options->conf->copy) {
 		sentence = COPY_SENTENCE;
-	else if (r.login != NULL &&
-		 is_held(r.hold.for_person, r.login, "personHold"))
+	} else if (is_clone) {
+		sentence = CLONE_SENTENCE;
+	} else if (r.login != NULL &&
+		   is_held(r.hold.for_person, r.login, "personHold")) {
 		sentence =
 		    "This store was restored, and its original may still "
 		    "be mirroring. If that is gone, run `rillctl switch "
 		    "mirror`.";
-	else if (r.login != NULL &&
-		 is_held(r.hold.for_main_line, r.login, "mainLineHold"))
+	} else if (r.login != NULL &&
+		   is_held(r.hold.for_main_line, r.login, "mainLineHold")) {
+		*held = (struct switch_status){.is_waiting = true};
 		sentence =
 		    "This store was restored, and mirrors once it is its "
 		    "backup's main line.";
+	}
 	json_decref(r.login);
-	snprintf(why, SWITCH_SENTENCE_SIZE, "%s", sentence);
-	return e == ERR_OK && why[0] != '\0' ? ERR_DENIED : e;
+	snprintf(held->sentence, sizeof(held->sentence), "%s", sentence);
+	return e == ERR_OK && sentence[0] != '\0' ? ERR_DENIED : e;
+}
+
+enum err
+switch_session_check_original(
+    struct switch_session *s, char why[SWITCH_SENTENCE_SIZE])
+{
+	struct switch_status held;
+	const enum err e = switch_session_find_hold(s, &held);
+
+	memcpy(why, held.sentence, SWITCH_SENTENCE_SIZE);
+	return e;
 }

@@ -100,10 +100,15 @@ void switch_session_report(
     struct switch_session *, const struct switch_status *);
 
 /*
- * Whether this store may write to the peer.  A copy may not, and a restored
- * store only once a person has entered the phase again.  ERR_DENIED, and why
- * has a sentence, which is not printed.  Else as transaction_read().
+ * Whether this store may write to the peer.  A copy may not, and a clone or a
+ * restored store only once a person has entered the phase again.  ERR_DENIED,
+ * and the status says why, which is not printed, and whether that ends by
+ * itself.  Else as switch_home_settle().
  */
+enum err switch_session_find_hold(
+    struct switch_session *, struct switch_status *);
+
+/* The same, with only the sentence. */
 enum err switch_session_check_original(
     struct switch_session *, char why[SWITCH_SENTENCE_SIZE]);
 

@@ -5,6 +5,27 @@
 #include "lib/json/object.h"
 #include "lib/terminal/text.h"
 #include "migrate/switch/status.h"
+#include "store/bdb/tables/switchover.h"
+
+/* over.c describes its record. */
+enum err
+switch_status_add_connectors(struct txn *tx, void *document)
+{
+	json_t *record = NULL, *ids = json_array(), *listed, *one;
+	const enum err e = tbl_switchover_get_document(tx, "over", &record);
+	const char *id;
+
+	listed = json_object_get(record, "connectors");
+	json_object_foreach(listed, id, one) {
+		if (object_flag(one, "runs"))
+			json_array_append_new(ids, json_string(id));
+	}
+	if (json_array_size(ids) > 0)
+		json_object_set(document, "stoppedConnectors", ids);
+	json_decref(ids);
+	json_decref(record);
+	return e;
+}
 
 static void
 print_row(const char *name, const char *text)
@@ -66,11 +87,32 @@ print_figures(const json_t *d)
 		print_row("reported", object_text(d, "reported"));
 }
 
+static void
+print_connectors(const json_t *d)
+{
+	const json_t *ids = json_object_get(d, "stoppedConnectors"), *id;
+	size_t i;
+
+	json_array_foreach(ids, i, id) {
+		printf("%-12s", i == 0 ? "connectors" : "");
+		ctl_text_print(stdout, slice_str(json_string_value(id)));
+		puts(": stopped on the old server by `rillctl switch over`");
+	}
+	if (ids != NULL)
+		print_row(
+		    "", object_flag(d, "acceptsWrites")
+			    ? "If that command has ended, repeat it, to start "
+			      "them here."
+			    : "If that command has ended, repeat it, or start "
+			      "them there: POST /connectors/ID/start");
+}
+
 void
 switch_status_print(const json_t *d)
 {
 	if (object_has_text(d, "phase", "none")) {
 		puts("this node neither follows nor mirrors another server");
+		print_connectors(d);
 		return;
 	}
 	print_phase("phase", d);
@@ -81,6 +123,7 @@ switch_status_print(const json_t *d)
 	print_row("reason", object_text(d, "reason"));
 	if (json_object_get(d, "state") != NULL)
 		print_figures(d);
+	print_connectors(d);
 	print_row("next", object_text(d, "advice"));
 }
 

@@ -48,16 +48,22 @@ print_status(const struct ctl_args *args)
 {
 	struct switch_report report;
 	struct store *st;
-	json_t *document;
+	json_t *document = NULL;
 	enum err e = ctl_reader_open(&st, args->conf, CTL_STORE_TIMEOUT_MS);
 
 	if (e == ERR_OK) {
 		e = transaction_read(st, switch_report_get, &report);
+		if (e == ERR_OK) {
+			document = switch_report_describe(&report);
+			e = transaction_read(
+			    st, switch_status_add_connectors, document);
+		}
 		ctl_reader_close(&st);
 	}
-	if (e != ERR_OK)
+	if (e != ERR_OK) {
+		json_decref(document);
 		return ctl_text_fail(EX_UNAVAILABLE, "%s", err_text(e));
-	document = switch_report_describe(&report);
+	}
 	if (args->json)
 		ctl_text_print_document(document);
 	else

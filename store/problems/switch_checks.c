@@ -42,7 +42,7 @@ check_service(struct problems *list, const struct switch_report *r)
 		    list, r, PROBLEM_SWITCH_STOPPED, r->written, s->sentence);
 	else if (health == SWITCH_STALE)
 		add_problem(list, r, PROBLEM_SWITCH_SILENT, r->written, "");
-	else if (r->behind_since != 0 &&
+	else if (health != SWITCH_CHECKING && r->behind_since != 0 &&
 		 clock_has_elapsed(r->behind_since,
 		     s->is_waiting ? WAITING_TICKS : LAGGING_TICKS))
 		add_problem(list, r, PROBLEM_SWITCH_BEHIND, r->behind_since,

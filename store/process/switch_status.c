@@ -31,6 +31,7 @@ unpack_status(struct switch_status *s, const json_t *d)
 	    .differences = (uint64_t)object_int(d, "differences"),
 	    .compared = json_number_value(json_object_get(d, "compared")),
 	    .rate = (uint64_t)object_int(d, "eventsPerSecond"),
+	    .is_checking = object_flag(d, "isChecking"),
 	    .is_waiting = object_flag(d, "isWaiting"),
 	    .is_stopped = object_flag(d, "isStopped")};
 	snprintf(
@@ -70,14 +71,19 @@ switch_report_put(struct txn *tx, void *report)
 	    old.state.phase == SWITCH_NONE || old.status.is_stopped)
 		return e;
 	r->written = clock_now_ticks();
-	r->behind_since = !is_behind(&r->status)  ? 0
-			  : old.behind_since != 0 ? old.behind_since
-						  : r->written;
+	/* A service that fails again and again checks in between. */
+	r->behind_since = old.behind_since;
+	if (!r->status.is_checking && !is_behind(&r->status))
+		r->behind_since = 0;
+	else if (r->behind_since == 0)
+		r->behind_since = r->written;
 	d = pack_status(&r->status);
 	json_object_del(d, "lagSeconds");
 	object_set_int(d, "lagMs", r->status.lag_ms);
 	object_set_int(d, "written", r->written);
 	object_set_int(d, "behindSince", r->behind_since);
+	json_object_set_new(
+	    d, "isChecking", json_boolean(r->status.is_checking));
 	json_object_set_new(d, "isWaiting", json_boolean(r->status.is_waiting));
 	json_object_set_new(d, "isStopped", json_boolean(r->status.is_stopped));
 	e = tbl_switchover_put_document(tx, DOCUMENT, d);
@@ -100,7 +106,9 @@ switch_report_health(const struct switch_report *r)
 		return SWITCH_STOPPED;
 	if (r->written == 0 || clock_has_elapsed(r->written, STALE_TICKS))
 		return SWITCH_STALE;
-	return r->status.is_waiting ? SWITCH_WAITING : SWITCH_RUNNING;
+	if (r->status.is_waiting)
+		return SWITCH_WAITING;
+	return r->status.is_checking ? SWITCH_CHECKING : SWITCH_RUNNING;
 }
 
 bool
@@ -126,6 +134,8 @@ advise_service(const struct switch_report *r)
 				 "`rillctl switch finish`.";
 	if (health == SWITCH_STALE)
 		return "Check that there is a master, and read its log.";
+	if (health == SWITCH_CHECKING)
+		return "It goes on by itself, and then shows its lag.";
 	if (health == SWITCH_WAITING)
 		return follows
 			   ? "It goes on by itself. If the address or the "
@@ -165,6 +175,7 @@ json_t *
 switch_report_describe(const struct switch_report *r)
 {
 	static const char *const states[] = {[SWITCH_RUNNING] = "running",
+	    [SWITCH_CHECKING] = "checking",
 	    [SWITCH_WAITING] = "waiting",
 	    [SWITCH_STALE] = "stale",
 	    [SWITCH_STOPPED] = "stopped"};

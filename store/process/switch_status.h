@@ -33,6 +33,7 @@ struct switch_status {
 	uint64_t differences; /* streams */
 	double compared;      /* the share of all streams, from 0 to 1 */
 	uint64_t rate;        /* events a second */
+	bool is_checking;     /* before it copies; the lag is not known yet */
 	bool is_waiting;      /* it cannot go on, and tries again by itself */
 	bool is_stopped;      /* for good, until a person acts */
 	/* Why it waits or has stopped, or else a remark.  No event's data. */
@@ -51,6 +52,7 @@ struct switch_report {
 enum switch_health {
 	SWITCH_IDLE, /* the phase needs no service */
 	SWITCH_RUNNING,
+	SWITCH_CHECKING,
 	SWITCH_WAITING,
 	SWITCH_STALE, /* the figures are old */
 	SWITCH_STOPPED

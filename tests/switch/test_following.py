@@ -129,6 +129,12 @@ def test_the_password_is_in_no_file_and_no_output(pair) -> None:
     assert not [word for word in plain for each in (*files, new.output.encode()) if word in each]
 
 
+def test_another_servers_events_are_refused_and_not_counted(pair, old: OldServer) -> None:
+    old.client.append("other-1", event())
+    status, said = rillctl(pair[1].config, "migrate", old.url)
+    assert status != 0 and "0 events written" in said
+
+
 def test_finish_needs_force_and_the_audit_log_has_the_phases(pair) -> None:
     old, new = pair
     assert "rillctl switch over" in new.switch("finish", status=REFUSED)
@@ -190,7 +196,13 @@ def copy_log(server: OldServer, path: pathlib.Path) -> Folder:
 
 def test_it_begins_with_the_folder_and_goes_on_from_the_server(old: OldServer, new: NewNode, tmp_path) -> None:
     old.client.append("order-1", *(event() for _ in range(10)))
-    folder = copy_log(old, tmp_path / "db")
+    folder, other = copy_log(old, tmp_path / "db"), Folder(tmp_path / "other", chunk_size=Positions.RECORD_BYTES)
+    while other.position <= folder.position:
+        other.append("order-1", Event("other", b"{}", b"", JSON, uuid.uuid4(), 1))
+        other.complete_chunk()
+    with other.running():
+        assert "lacks this server's first" in new.switch("follow", old.url, "--folder", str(other.path), status=REFUSED)
+    assert new.status()["phase"] == "none"
     old.client.append("order-1", event())
     with folder.running():
         assert "the closed chunks are copied" in new.switch("follow", old.url, "--folder", str(folder.path))
@@ -218,7 +230,7 @@ def test_the_files_that_root_creates_belong_to_the_stores_owner(pair, new: NewNo
     for path in (store, *store.glob("*.db")):
         os.chown(path, owner, -1)
     new.switch("follow", pair[0].url)
-    assert {(store / name).stat().st_uid for name in ("connector.key", "switch.lock")} == {owner}
+    assert {(store / name).stat().st_uid for name in ("connector.key", "switch.lock", "switch.home")} == {owner}
 
 
 def test_it_needs_no_certificates_file_and_survives_a_new_key(new: NewNode, tmp_path: pathlib.Path) -> None:
@@ -241,6 +253,55 @@ def test_it_needs_no_certificates_file_and_survives_a_new_key(new: NewNode, tmp_
         new.start()
         assert old.append("order-1", {}).status == 201
         await_event(new, "order-1")
+
+
+def test_open_data_is_warned_of_and_cannot_be_closed_later(old: OldServer, start_server) -> None:
+    new = start_server(NewNode, sign_in="optional")
+    old.client.append("order-1", event())
+    assert "use --closed" in new.switch("follow", old.url)
+    await_event(new, "order-1")
+    assert '"sign_in" to "required"' in new.switch("follow", "--closed", status=REFUSED)
+
+
+def test_it_stops_when_no_key_opens_the_login(old: OldServer, new: NewNode) -> None:
+    new.switch("follow", old.url)
+    new.stop()
+    next(new.data.rglob("connector.key")).unlink()
+    new.start()
+    assert "no key" in await_state(new, "stopped")["reason"]
+    new.switch("follow", old.url)
+    passes_on(old, new)
+
+
+def test_it_says_that_it_checks_before_it_copies(old: OldServer, new: NewNode) -> None:
+    old.client.append("order-1", event())
+    old.slow_down(0.3)
+    new.switch("follow", old.url)
+    assert not await_state(new, "checking")["isWell"]
+    old.slow_down(0)
+    await_state(new, "running")
+
+
+def test_a_clone_mirrors_only_when_a_person_says_so(old: OldServer, new: NewNode, tmp_path) -> None:
+    new.client.append("order-1", event())
+    new.switch("mirror", old.url)
+    new.kill()
+    new.start()
+    new.client.append("order-1", event())
+    await_event(old, "order-1", 1)
+    new.stop()
+    # Even at the same path and address.
+    original = new.data.rename(tmp_path / "original")
+    shutil.copytree(original, new.data, symlinks=True, ignore=shutil.ignore_patterns("*.socket", "run"))
+    new.start()
+    new.client.append("order-1", event())
+    await_state(new, "stopped")
+    assert "may be a clone" in problems(new)["switch_stopped"]["cause"]
+    assert "may be a clone" in new.try_switch("back")[1]
+    assert len(places(old)) == 2
+    new.switch("mirror")
+    new.client.append("order-1", event())
+    await_event(old, "order-1", 3)
 
 
 def test_a_restored_store_mirrors_only_when_a_person_says_so(old: OldServer, new: NewNode, tmp_path) -> None:

@@ -10,7 +10,9 @@ from calls import event
 from node import Node, free_port, wait_until
 from old_server import OldServer
 from shipping import crash, ctl, succeeded
-from switching import SECONDS
+from switching import SECONDS, await_event
+
+EVENT_ID = "7f0c1f0e-52d4-4b6a-9d53-3a1b8c2e6f10"
 
 
 @pytest.fixture
@@ -64,3 +66,12 @@ def test_the_next_master_goes_on_following(old: OldServer, members: list[Node]) 
     old.client.append("order-1", event())
     await_everywhere(members, 2)
     assert "following" in succeeded(ctl(master, "status"))
+
+    succeeded(ctl(await_master(members), "switch", "over"))
+    for node in members:
+        wait_until(lambda node=node: list(node.data.rglob("switch.home")), SECONDS, "it knows its home")
+    wait_until(lambda: ctl(await_master(members), "step-down").returncode == 0, SECONDS, "it steps down")
+    wait_until(lambda: await_master(members).request("POST", "/streams/order-1", "{}", {
+        "Content-Type": "application/json", "ES-EventType": "placed", "ES-EventId": EVENT_ID}).status == 201,
+        SECONDS, "it takes a write")
+    await_event(old, "order-1", 3)

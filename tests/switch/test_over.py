@@ -303,6 +303,7 @@ def test_a_connector_runs_on_one_side_at_a_time(start_server, receiver, monkeypa
     before_opening(old, new, lambda: command.kill(), group=b"second")
     with new.begin("over") as command:
         assert command.wait(SECONDS) == -signal.SIGKILL
+    assert "hook: stopped on the old server" in new.try_switch("status")[1]
     write(old, "hook-1", 1)
 
     assert 'connector "hook" resumes where it was' in new.switch("over")

@@ -188,7 +188,9 @@ const PHASES = {
   turning_back: "Turning back to",
   turned_back: "Turned back to",
 };
-const SWITCH_STATES = { running: "Running", waiting: "Waiting", stale: "No report", stopped: "Stopped" };
+const SWITCH_STATES = {
+  running: "Running", checking: "Checking", waiting: "Waiting", stale: "No report", stopped: "Stopped",
+};
 const NO_SWITCH = "switch_phase{none}";
 
 /**
