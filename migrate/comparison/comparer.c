@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/node_client/http.h"
 #include "lib/terminal/progress.h"
@@ -12,6 +13,8 @@
 #include "migrate/comparison/verdicts.h"
 #include "migrate/default_acl.h"
 #include "migrate/sources/lookup.h"
+#include "store/access/defaults.h"
+#include "store/access/policies.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/streams.h"
@@ -456,6 +459,20 @@ comparer_is_swept(const struct comparer *c)
 	return !c->is_urgent && !is_review_needed(c);
 }
 
+/* They protect all other streams, so no earlier sweep is trusted with them. */
+static void
+suspect_rules(struct scope *s)
+{
+	static const char *const rules[] = {
+	    DEFAULTS_STREAM, POLICIES_STREAM, POLICIES_MODE_STREAM};
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(rules); i++)
+		if (verdict_can_check(s, slice_str(rules[i])))
+			findings_suspect(&s->findings, slice_str(rules[i]),
+			    NO_NUMBERS, false);
+}
+
 /* A user who stops following has interrupted already, and waits for this. */
 enum err
 comparer_finish(struct comparer *c)
@@ -465,6 +482,7 @@ comparer_finish(struct comparer *c)
 	enum err e = ERR_OK;
 
 	c->is_caught_up = true;
+	suspect_rules(&c->scope);
 	suspects_make_final(&c->suspects);
 	sweep_give_up(&c->head, UINT64_MAX);
 	while (e == ERR_OK) {

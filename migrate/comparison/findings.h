@@ -28,9 +28,10 @@ enum difference_kind {
 	DIFFERENCE_TOMBSTONE_HERE,
 	DIFFERENCE_TOMBSTONE_THERE,
 	DIFFERENCE_METADATA,
-	DIFFERENCE_DEFINITION, /* of an account, or of $settings */
+	DIFFERENCE_DEFINITION, /* of an account, $settings or a policy */
 	DIFFERENCE_POSITION,
 	DIFFERENCE_INDEX_NUMBER,
+	DIFFERENCE_LINK, /* there it shows what has since been closed here */
 	DIFFERENCE_KINDS
 };
 

@@ -13,7 +13,7 @@
 
 #define MAX_LINES 1000 /* in each list */
 
-enum list { LIST_STREAMS, LIST_NUMBERS, LIST_APART };
+enum list { LIST_STREAMS, LIST_NUMBERS, LIST_APART, LIST_EXPIRED };
 
 struct report {
 	const char *peer; /* what it is called */
@@ -33,7 +33,8 @@ static enum list
 list_of(const struct difference *d)
 {
 	if (d->is_apart)
-		return LIST_APART;
+		return d->kind == DIFFERENCE_EXPIRED_HERE ? LIST_EXPIRED
+							  : LIST_APART;
 	return d->kind == DIFFERENCE_POSITION ||
 		       d->kind == DIFFERENCE_INDEX_NUMBER
 		   ? LIST_NUMBERS
@@ -49,7 +50,10 @@ print_cause(const struct report *r, const struct difference *d)
 	    [DIFFERENCE_CONTENT] = "is different here",
 	    [DIFFERENCE_DAMAGED] = "is incomplete here",
 	    [DIFFERENCE_ERASED_HERE] = "is erased only here",
-	    [DIFFERENCE_EXPIRED_HERE] = "has expired only here"};
+	    [DIFFERENCE_EXPIRED_HERE] = "has expired only here",
+	    [DIFFERENCE_LINK] =
+		"is a link into a stream that fewer may read, which KurrentDB "
+		"resolves for all readers of the link"};
 
 	if (of_event[d->kind] != NULL)
 		printf("event %" PRId64 " %s", d->number, of_event[d->kind]);
@@ -171,6 +175,9 @@ comparison_report(const struct comparer *c)
 	    all->is_incomplete ? "more than " : "", differ);
 	print_list(&r, LIST_APART,
 	    "not counted, since each server makes these by itself:");
+	print_list(&r, LIST_EXPIRED,
+	    "not counted, but readable on the other server until $maxAge has "
+	    "passed again, since their times there are new:");
 	if (all->lacks_output)
 		puts("Projections have written to more streams, which were not "
 		     "compared.");

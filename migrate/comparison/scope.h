@@ -21,6 +21,7 @@ struct scope {
 	struct selection selection;
 	enum comparison_kind kind;
 	struct migrate_links links; /* as of the last page */
+	bool is_peer_rill;          /* likewise */
 	struct findings findings;
 
 	/*

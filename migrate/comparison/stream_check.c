@@ -8,10 +8,12 @@
 #include "migrate/comparison/documents.h"
 #include "migrate/comparison/stream_check.h"
 #include "migrate/sources/lookup.h"
-#include "migrate/switch/quiet.h"
+#include "migrate/switch/output.h"
 #include "store/access/defaults.h"
+#include "store/access/policies.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
+#include "store/bdb/tables/switchover.h"
 #include "store/events/page.h"
 #include "store/maintenance/import/first_events.h"
 #include "store/process/transaction.h"
@@ -30,6 +32,7 @@ struct check {
 	struct stream_verdict *verdict;
 
 	/* The stream here, as of the last transaction. */
+	struct txn *tx;
 	struct stream here;
 	bool is_shown, is_deleted;
 	int64_t first_shown; /* else the next number; as of the first one */
@@ -45,6 +48,7 @@ look_up(struct txn *tx, struct check *c)
 {
 	const enum err e = stream_lookup(tx, c->name, &c->here);
 
+	c->tx = tx;
 	c->is_shown = e == ERR_OK;
 	c->is_deleted = e == ERR_DELETED;
 	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
@@ -146,20 +150,28 @@ is_about_to_expire(const struct check *c, const struct event *ev)
 	       ev->created < c->here.oldest + AGE_MARGIN;
 }
 
+/* An event that cannot be judged counts as a client's. */
 static bool
-is_output(const struct check *c, const struct event *ev)
+is_output_here(const struct check *c, const struct event *ev)
 {
-	const struct migrate_event m = {
-	    .line = {.stream = c->name, .event = *ev}};
+	bool is;
 
-	return quiet_classify(&m) == ORIGIN_PROJECTION;
+	return output_check_ours(c->tx, c->name, ev, &is) == ERR_OK && is;
+}
+
+static bool
+is_output_there(const struct check *c, const struct event *ev)
+{
+	bool is;
+
+	return output_check_theirs(c->tx, c->name, ev, &is) == ERR_OK && is;
 }
 
 static void
 note_only_here(struct check *c, const struct event *ev)
 {
 	const bool is_mirrored = scope_is_mirrored(c->scope);
-	const bool is_projected = is_output(c, ev);
+	const bool is_projected = is_output_here(c, ev);
 
 	if (is_about_to_expire(c, ev) ||
 	    (is_projected && !is_mirrored &&
@@ -197,7 +209,7 @@ note_missing(struct check *c, const struct event *ev)
 		d.kind = DIFFERENCE_EXPIRED_HERE;
 		d.is_apart = true;
 	} else {
-		d.is_apart = is_output(c, ev);
+		d.is_apart = is_output_there(c, ev);
 	}
 	note(&c->found, d);
 }
@@ -209,7 +221,7 @@ note_pair(struct check *c, const struct event *here, const struct event *there)
 
 	if (guid_cmp(&here->id, &there->id) == 0)
 		return;
-	is_apart = scope_is_mirrored(c->scope) && is_output(c, here);
+	is_apart = scope_is_mirrored(c->scope) && is_output_here(c, here);
 	if (!is_apart || !slice_eq(here->type, there->type) ||
 	    !slice_eq(here->data, there->data))
 		note(&c->found, (struct difference){DIFFERENCE_CONTENT,
@@ -344,6 +356,7 @@ compare_metadata(struct txn *tx, void *arg)
 	struct event here;
 	const enum err e = read_newest(tx, c, name_meta(meta, c->name), &here);
 
+	c->tx = tx;
 	c->found = c->verdict->difference;
 	if (e != ERR_OK && e != ERR_NO_EVENT)
 		return e;
@@ -351,14 +364,31 @@ compare_metadata(struct txn *tx, void *arg)
 		e == ERR_OK ? &here : NULL, there, c->first_shown))
 		note(&c->found,
 		    (struct difference){.kind = DIFFERENCE_METADATA,
-			.is_apart = (e == ERR_OK && is_output(c, &here)) ||
-				    (there != NULL && is_output(c, there))});
+			.is_apart =
+			    (e == ERR_OK && is_output_here(c, &here)) ||
+			    (there != NULL && is_output_there(c, there))});
 	return ERR_OK;
 }
 
 /*
- * A transaction_f, for an account or $settings.  Each server makes up its first
- * accounts, and the peer's $settings may keep its writers out.
+ * The move rewrites rules, or adds one, so that they have the effect that the
+ * source's had.  It has compared those.
+ */
+static enum err
+check_moved_rule(struct txn *tx, const struct check *c,
+    const struct event *here, bool *is_same)
+{
+	struct switchover s;
+	const enum err e = tbl_switchover_get(tx, &s);
+
+	*is_same = e == ERR_OK &&
+		   here->position < MAX(s.opened_at, c->scope->links.move.end);
+	return e;
+}
+
+/*
+ * A transaction_f, for an account, $settings or a policy.  Each server makes up
+ * its first accounts, and its first policy.
  */
 static enum err
 compare_definition(struct txn *tx, void *arg)
@@ -367,17 +397,28 @@ compare_definition(struct txn *tx, void *arg)
 	const bool is_account = name_is_account(c->name);
 	const struct event *there = newest_there(c);
 	struct event here;
-	const enum err e = read_newest(tx, c, c->name, &here);
+	enum err e = read_newest(tx, c, c->name, &here);
 	bool is_same = (e == ERR_OK) == (there != NULL);
 
 	if (e != ERR_OK && e != ERR_NO_EVENT)
 		return e;
-	if (is_same && there != NULL && scope_is_mirrored(c->scope))
-		is_same = is_account ? documents_same_account(&here, there)
-				     : documents_same_metadata(&here, there, 0);
+	if (!is_account)
+		is_same = documents_same_metadata(
+		    e == ERR_OK ? &here : NULL, there, 0);
+	else if (is_same && there != NULL && scope_is_mirrored(c->scope))
+		is_same = documents_same_account(&here, there);
+	if (!is_account && !is_same && e == ERR_OK) {
+		is_same = there != NULL && guid_cmp(&here.id, &there->id) == 0;
+		if (!is_same &&
+		    (there == NULL || there->created < here.created) &&
+		    (e = check_moved_rule(tx, c, &here, &is_same)) != ERR_OK)
+			return e;
+	}
 	c->found = (struct difference){
 	    .kind = is_same ? DIFFERENCE_NONE : DIFFERENCE_DEFINITION,
-	    .is_apart = !is_account || first_events_are_in(c->name)};
+	    .is_apart =
+		is_account ? first_events_are_in(c->name)
+			   : e != ERR_OK && slice_is(c->name, POLICIES_STREAM)};
 	return ERR_OK;
 }
 

@@ -159,9 +159,12 @@ sweep_add_page(struct sweep *s, const struct event_page *page, bool may_overrun)
 	struct page_work w = {.sweep = s,
 	    .page = page,
 	    .verdicts = xcalloc(page->n + 1, sizeof(*w.verdicts))};
-	enum err e = scope_read(s->scope, judge_page, &w);
-	size_t i, n = e == ERR_OK ? page->n : 0;
+	size_t i, n;
+	enum err e;
 
+	s->scope->is_peer_rill = page->is_from_rill;
+	e = scope_read(s->scope, judge_page, &w);
+	n = e == ERR_OK ? page->n : 0;
 	while (may_overrun && n > 0 && w.verdicts[n - 1].end == 0)
 		n--;
 	for (i = 0; i < n; i++)

@@ -8,11 +8,14 @@
 #include "migrate/comparison/documents.h"
 #include "migrate/comparison/verdicts.h"
 #include "migrate/projections/definitions.h"
+#include "migrate/switch/output.h"
 #include "migrate/switch/quiet.h"
+#include "migrate/way_back/mirror_fate.h"
 #include "store/access/defaults.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
+#include "store/bdb/tables/switchover.h"
 #include "store/events/page.h"
 #include "store/events/protobuf.h"
 #include "store/index/settings.h"
@@ -44,7 +47,7 @@ verdict_can_check(const struct scope *s, struct slice stream)
 		return false;
 	if (name_is_account(stream))
 		return scope_is_mirrored(s) || !first_events_are_in(stream);
-	if (slice_is(stream, DEFAULTS_STREAM))
+	if (mirror_is_rule(stream))
 		return scope_is_mirrored(s);
 	return !name_is_reserved(stream);
 }
@@ -182,6 +185,51 @@ suspect_retention(const struct lookup *l)
 	return e;
 }
 
+/* Raise *newest to the position of the stream's last event. */
+static enum err
+find_change(struct txn *tx, struct slice stream, uint64_t *newest)
+{
+	struct stream_record r;
+	uint64_t position;
+	enum err e = tbl_streams_get(tx, stream, &r);
+
+	if (e == ERR_OK && r.last >= r.first &&
+	    (e = tbl_events_position(tx, r.id, r.last, &position)) == ERR_OK &&
+	    position > *newest)
+		*newest = position;
+	return e == ERR_NO_STREAM || e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
+ * The mirror judges a link when it sends it.  This finds those whose ACLs have
+ * changed since then, and since the switch, and those that projections wrote.
+ */
+static enum err
+check_opening(const struct lookup *l, const struct event *here)
+{
+	const struct slice stream = l->there->line.stream;
+	char name[STREAM_MAX_META_NAME];
+	struct switchover s;
+	struct slice target;
+	uint64_t changed = 0;
+	bool opens, is_hidden;
+	enum err e = mirror_check_link(l->tx, stream, here, &target, &opens);
+
+	if (e != ERR_OK || !opens || name_is_meta(target) ||
+	    (e = would_hide(l, &is_hidden)) != ERR_OK || is_hidden ||
+	    (e = tbl_switchover_get(l->tx, &s)) != ERR_OK ||
+	    (e = find_change(l->tx, name_meta(name, stream), &changed)) !=
+		ERR_OK ||
+	    (e = find_change(l->tx, name_meta(name, target), &changed)) !=
+		ERR_OK)
+		return e;
+	if (changed >= s.opened_at &&
+	    (changed > here->position || l->verdict->is_output))
+		l->verdict->difference = (struct difference){
+		    .kind = DIFFERENCE_LINK, .number = here->number};
+	return ERR_OK;
+}
+
 static enum err
 compare_by_number(const struct lookup *l)
 {
@@ -205,9 +253,13 @@ compare_by_number(const struct lookup *l)
 	    documents_same_by_atom(&here, there, !l->there->lacks_data))
 		v->difference.kind = DIFFERENCE_NONE;
 	if (scope_is_mirrored(l->scope) && guid_cmp(&here.id, &there->id) != 0)
-		return excuse_stand_in(l, &here);
-	if (v->difference.kind != DIFFERENCE_NONE)
-		return ERR_OK;
+		e = excuse_stand_in(l, &here);
+	if (e == ERR_OK && v->difference.kind == DIFFERENCE_NONE &&
+	    scope_is_mirrored(l->scope) && !l->scope->is_peer_rill)
+		e = check_opening(l, &here);
+	if (e != ERR_OK || v->difference.kind != DIFFERENCE_NONE ||
+	    guid_cmp(&here.id, &there->id) != 0)
+		return e;
 	if (!has_position(l, &here))
 		v->difference.kind = DIFFERENCE_POSITION;
 	else if (v->is_first)
@@ -297,6 +349,7 @@ verdict_on_theirs(struct txn *tx, const struct scope *s,
 	const struct slice stream = ev->line.stream;
 	const struct event *event = &ev->line.event;
 	struct lookup l;
+	bool exists;
 	enum err e;
 
 	l.tx = tx;
@@ -313,19 +366,22 @@ verdict_on_theirs(struct txn *tx, const struct scope *s,
 		tbl_streams_init(&l.record);
 	else if (e != ERR_OK)
 		return e;
+	exists = e == ERR_OK;
 	v->stream_id = l.record.id;
 	v->is_first = event->number == l.record.first;
 	if (!scope_is_mirrored(s)) {
 		if (selection_shares(stream) ||
 		    definitions_include(stream, event))
-			return compare_shared(&l, e == ERR_OK);
+			return compare_shared(&l, exists);
 	} else if (name_is_reserved(stream)) {
-		return compare_effect(&l, e == ERR_OK);
+		return compare_effect(&l, exists);
 	} else {
-		v->is_output = v->difference.is_apart =
-		    quiet_classify(ev) == ORIGIN_PROJECTION;
+		if ((e = output_check_theirs(
+			 tx, stream, event, &v->is_output)) != ERR_OK)
+			return e;
+		v->difference.is_apart = v->is_output;
 	}
-	return e == ERR_OK ? compare_by_number(&l) : judge_absent(&l);
+	return exists ? compare_by_number(&l) : judge_absent(&l);
 }
 
 /* Whether only this store's being in use explains an event that it has alone.
@@ -401,7 +457,9 @@ verdict_on_leftover(struct txn *tx, const struct scope *s,
 	v->changes_past = changes_past(v->stream, &ev.line.event);
 	if (!belongs_there(s, &ev.line))
 		return ERR_OK;
-	v->is_output = quiet_classify(&ev) == ORIGIN_PROJECTION;
+	if ((e = output_check_ours(
+		 tx, v->stream, &ev.line.event, &v->is_output)) != ERR_OK)
+		return e;
 	/* Once they are moved in, projections go on here. */
 	if (v->is_output && !scope_is_mirrored(s)) {
 		v->is_output = false;

@@ -7,11 +7,11 @@
 
 #include "lib/array_size.h"
 #include "lib/clock.h"
-#include "lib/json/json.h"
-#include "lib/json/string.h"
 #include "lib/logging/log.h"
+#include "lib/node_client/http.h"
 #include "migrate/projections/definitions.h"
 #include "migrate/sources/source.h"
+#include "migrate/switch/output.h"
 #include "migrate/switch/quiet.h"
 #include "store/events/index_name.h"
 #include "store/events/name.h"
@@ -72,26 +72,6 @@ is_part_of_index(struct slice base, const struct event *ev)
 	       slice_starts(ev->type, "$");
 }
 
-/* Projections sign their output with $v: "id:epoch:version:format". */
-static bool
-is_output(const struct event *ev)
-{
-	struct json_value all, stamp;
-	size_t i, colons = 0;
-
-	if (ev->metadata.n == 0 || !json_parse(&all, ev->metadata, NULL) ||
-	    all.kind != JSON_KIND_OBJECT)
-		return false;
-	if (json_member(all, "$projection").kind == JSON_KIND_STRING)
-		return true;
-	stamp = json_member(all, "$v");
-	if (stamp.kind != JSON_KIND_STRING)
-		return false;
-	for (i = 0; i < stamp.text.n; i++)
-		colons += stamp.text.p[i] == ':';
-	return colons >= 2;
-}
-
 enum write_origin
 quiet_classify(const struct migrate_event *ev)
 {
@@ -105,9 +85,7 @@ quiet_classify(const struct migrate_event *ev)
 		return ORIGIN_DEFINITION;
 	if (origin != ORIGIN_CLIENT)
 		return origin;
-	if (is_part_of_index(base, event))
-		return ORIGIN_SERVER;
-	return is_output(event) ? ORIGIN_PROJECTION : ORIGIN_CLIENT;
+	return is_part_of_index(base, event) ? ORIGIN_SERVER : ORIGIN_CLIENT;
 }
 
 void
@@ -116,6 +94,8 @@ quiet_watch_open(
 {
 	*w = (struct quiet_watch){
 	    .source = migrate_source_open(http, cursor, false),
+	    .http = ctl_http_copy(http),
+	    .projections = json_object(),
 	    .streams = json_object(),
 	    .has_fetched_ahead = true};
 }
@@ -124,16 +104,21 @@ void
 quiet_watch_close(struct quiet_watch *w)
 {
 	migrate_source_close(&w->source);
+	ctl_http_close(&w->http);
+	json_decref(w->projections);
 	json_decref(w->streams);
-	w->streams = NULL;
+	w->streams = w->projections = NULL;
 }
 
 static void
 count_event(struct quiet_watch *w, const struct migrate_event *ev)
 {
-	const enum write_origin origin = quiet_classify(ev);
+	enum write_origin origin = quiet_classify(ev);
 	char quoted[LOG_QUOTE_SIZE];
 
+	if (origin == ORIGIN_CLIENT &&
+	    output_ask_peer(w->http, w->projections, &ev->line.event))
+		origin = ORIGIN_PROJECTION;
 	w->counts[origin]++;
 	if (origin != ORIGIN_CLIENT || w->has_more_streams)
 		return;
@@ -171,6 +156,7 @@ void
 quiet_watch_reset(struct quiet_watch *w)
 {
 	memset(w->counts, 0, sizeof(w->counts));
+	json_object_clear(w->projections);
 	json_object_clear(w->streams);
 	w->has_more_streams = false;
 }

@@ -26,7 +26,8 @@ enum write_origin {
 };
 
 /*
- * The event may be omitted.  The $metadata that a server adds when it revives a
+ * The event may be omitted.  Output to an ordinary stream counts as a client's:
+ * see output.h.  The $metadata that a server adds when it revives a
  * stream looks like a client's: only the write before it tells them apart.
  */
 enum write_origin quiet_classify(const struct migrate_event *);
@@ -34,6 +35,8 @@ enum write_origin quiet_classify(const struct migrate_event *);
 /* What a server has written since some point.  All zero at first. */
 struct quiet_watch {
 	struct migrate_source *source;
+	struct ctl_http *http;
+	struct json_t *projections; /* for output_ask_peer() */
 	uint64_t counts[ORIGINS];
 	struct json_t *streams; /* the first few that clients wrote, as keys */
 	bool has_more_streams;

@@ -23,14 +23,9 @@
 #include "migrate/switch/quiet.h"
 #include "migrate/switch/rehearsal.h"
 #include "migrate/switch/session.h"
-#include "migrate/way_back/mirror_fate.h"
-#include "migrate/way_back/peer_append.h"
-#include "store/access/defaults.h"
 #include "store/bdb/tables/counters.h"
-#include "store/events/page.h"
 #include "store/process/ipc/sidecar.h"
 #include "store/process/transaction.h"
-#include "store/read/stream.h"
 
 #define SIDECAR_START_MS 20000
 #define LOOK_AGAIN_MS    50
@@ -61,10 +56,6 @@ struct rehearsal {
 	int64_t read_ms;      /* that it took to read those */
 	int64_t request_ms;   /* one round trip */
 	uint64_t streams;     /* that this store has had */
-
-	/* What the mirror makes of the newest $settings. */
-	struct entry settings; /* while that is found out */
-	struct mirror_verdict verdict;
 
 	unsigned int obstacles;
 };
@@ -155,77 +146,26 @@ check_sidecars(struct rehearsal *r)
 
 /* A transaction_f. */
 static enum err
-classify_settings(struct txn *tx, void *arg)
-{
-	const struct mirror_rules rules = {.max_event_bytes = PEER_MAX_APPEND};
-	struct rehearsal *r = arg;
-
-	return mirror_classify(tx, &rules, &r->settings, &r->verdict);
-}
-
-/* A transaction_f. */
-static enum err
 read_here(struct txn *tx, void *arg)
 {
 	struct rehearsal *r = arg;
 	struct counters counters;
-	struct page *pg;
-	struct stream s;
-	enum err e = tbl_counters_get(tx, &counters);
+	const enum err e = tbl_counters_get(tx, &counters);
 
-	if (e != ERR_OK)
-		return e;
-	r->streams = counters.stream_id;
-	if ((e = stream_lookup(tx, r->settings.stream, &s)) != ERR_OK)
-		return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
-	pg = page_new();
-	r->settings.event.number = s.last;
-	if ((e = stream_read_shown(tx, &s, pg, &r->settings.event)) == ERR_OK)
-		e = classify_settings(tx, r);
-	page_free(&pg);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
-}
-
-static enum err
-read_store(struct rehearsal *r, transaction_f *body)
-{
-	enum err e;
-
-	r->settings.stream = slice_str(DEFAULTS_STREAM);
-	e = transaction_read(r->catch_up->context.store, body, r);
-	r->settings = (struct entry){0};
-	if (e != ERR_OK)
-		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
+	if (e == ERR_OK)
+		r->streams = counters.stream_id;
 	return e;
 }
 
-/* In a page that is yet to be copied. */
 static enum err
-note_settings(struct rehearsal *r, const struct event_page *page)
+read_store(struct rehearsal *r)
 {
-	size_t i;
+	const enum err e =
+	    transaction_read(r->catch_up->context.store, read_here, r);
 
-	for (i = page->n; i > 0; i--)
-		if (slice_is(
-			page->events[i - 1].line.stream, DEFAULTS_STREAM)) {
-			r->settings.event = page->events[i - 1].line.event;
-			return read_store(r, classify_settings);
-		}
-	return ERR_OK;
-}
-
-/* Of what the peer has already, only this stops a mirror.  True: it would. */
-static bool
-print_mirrors_stop(const struct rehearsal *r)
-{
-	if (!rehearsal_keeps_way_back(r->catch_up) ||
-	    r->verdict.cause != CAUSE_CATEGORY_ACL)
-		return false;
-	printf("the way back would stop at once: " DEFAULTS_STREAM " %s.  "
-	       "After the switch, `rillctl switch mirror --force` accepts "
-	       "that\n",
-	    mirror_cause_text(r->verdict.cause));
-	return true;
+	if (e != ERR_OK)
+		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
+	return e;
 }
 
 static enum err
@@ -273,11 +213,10 @@ enum err
 rehearsal_check(struct catch_up *c)
 {
 	struct rehearsal r = {.catch_up = c, .options = c->session->options};
-	enum err e = read_store(&r, read_here);
+	enum err e = read_store(&r);
 
 	if (e != ERR_OK || (e = preview_rest(&r)) != ERR_OK)
 		return e;
-	print_mirrors_stop(&r);
 	return judge(&r);
 }
 
@@ -297,7 +236,7 @@ read_rest(struct rehearsal *r, struct migration *m)
 	m->progress.what = "events checked";
 	while ((end == 0 || offset < end) && !ctl_progress_is_to_stop() &&
 	       (e = migrate_source_next(source, &page)) == ERR_OK &&
-	       page->n > 0 && (e = note_settings(r, page)) == ERR_OK) {
+	       page->n > 0) {
 		r->left +=
 		    page->n - selection_filter(&m->selection, page, NULL);
 		preflight_record(&m->preflight, &m->selection, page);
@@ -395,8 +334,6 @@ print_estimate(const struct rehearsal *r)
 	       " s if they stop before the command begins\n",
 	    before_ms / 1000 + 1, wait_ms / 1000 + 1,
 	    (before_ms + wait_ms) / 1000 + 1);
-	if (print_mirrors_stop(r))
-		return;
 	if (rehearsal_keeps_way_back(r->catch_up))
 		puts("afterwards this node would keep the old server current");
 	else
@@ -413,7 +350,7 @@ rehearsal_print(struct catch_up *c)
 	    .groups.names_all = true,
 	    .projections.names_all = true,
 	    .connectors.names_all = true};
-	enum err e = read_store(&r, read_here);
+	enum err e = read_store(&r);
 
 	if (e == ERR_OK)
 		e = preview_events(&r);

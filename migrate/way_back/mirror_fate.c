@@ -3,15 +3,15 @@
 #include "lib/identity.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
-#include "migrate/kurrentdb/event_page.h"
 #include "migrate/selection.h"
-#include "migrate/switch/quiet.h"
+#include "migrate/switch/output.h"
 #include "migrate/way_back/mirror_fate.h"
 #include "migrate/way_back/peer_atom.h"
 #include "store/access/defaults.h"
 #include "store/access/policies.h"
 #include "store/accounts/account.h"
 #include "store/bdb/tables/streams.h"
+#include "store/bdb/tables/switchover.h"
 #include "store/events/index_name.h"
 #include "store/events/link_format.h"
 #include "store/events/page.h"
@@ -70,6 +70,9 @@ static const struct {
     [CAUSE_OPEN_PEER] = {"open_peer",
 	"is protected here, but the other server has no access control, so "
 	"anyone can read it there"},
+    [CAUSE_INDEX_ACL] = {"index_acl",
+	"opens an index or $all to others than $admins, who on KurrentDB read "
+	"all of its events, also those of closed streams"},
     [CAUSE_RENUMBERED] = {"renumbered",
 	"has other event numbers on the other server, so its events go to the "
 	"end of that stream"},
@@ -110,11 +113,19 @@ mirror_is_shared(struct slice stream)
 	       slice_is(stream, MIRROR_NOTIFICATIONS);
 }
 
+static bool
+is_feed(struct slice stream)
+{
+	struct index_name index;
+
+	return slice_is(stream, "$all") ||
+	       (index_name_parse(stream, &index) && index.kind != INDEX_TAG);
+}
+
 /* KurrentDB's indexes are streams, so their ACLs go back too. */
 bool
 mirror_copies_stream(struct slice stream)
 {
-	struct index_name index;
 	struct slice base;
 
 	if (!name_is_meta(stream))
@@ -125,31 +136,14 @@ mirror_copies_stream(struct slice stream)
 	base = name_base(stream);
 	return !name_is_meta(base) &&
 	       (mirror_copies_stream(base) || mirror_is_shared(base) ||
-		   slice_is(base, "$all") ||
-		   (index_name_parse(base, &index) && index.kind != INDEX_TAG));
-}
-
-static bool
-is_output(struct slice stream, const struct event *ev)
-{
-	const struct migrate_event as_read = {
-	    .line = {.stream = stream, .event = *ev}};
-	struct json_value metadata;
-
-	if (ev->metadata.n == 0 ||
-	    memchr(ev->metadata.p, '$', ev->metadata.n) == NULL)
-		return false;
-	return quiet_classify(&as_read) == ORIGIN_PROJECTION ||
-	       (json_parse(&metadata, ev->metadata, NULL) &&
-		   json_member(metadata, "$projection").kind ==
-		       JSON_KIND_STRING);
+		   is_feed(base));
 }
 
 bool
 mirror_copies(struct slice stream, const struct event *ev)
 {
 	return mirror_copies_stream(stream) &&
-	       (name_is_meta(stream) || !is_output(stream, ev));
+	       (name_is_meta(stream) || !output_is_stamped(ev));
 }
 
 bool
@@ -219,17 +213,28 @@ is_not_admins(const struct mirror_rules *r, struct slice role)
 }
 
 static bool
+lists_role(
+    const struct mirror_rules *r, struct json_value list, role_test_f *test)
+{
+	struct roles roles = roles_of(list);
+	struct slice role;
+
+	while (next_role(&roles, &role))
+		if (test(r, role))
+			return true;
+	return false;
+}
+
+static bool
 has_role(const struct mirror_rules *r, struct json_value acl, role_test_f *test)
 {
 	struct json_value list;
-	struct slice name, role;
+	struct slice name;
 	struct json_iter it;
-	struct roles roles;
 
 	for (json_iter_init(&it, acl); json_iter_member(&it, &name, &list);)
-		for (roles = roles_of(list); next_role(&roles, &role);)
-			if (test(r, role))
-				return true;
+		if (lists_role(r, list, test))
+			return true;
 	return false;
 }
 
@@ -268,7 +273,7 @@ classify_settings(const struct mirror_rules *r, const struct event *ev,
 	v->is_sent = peer_event_size(ev) <= r->max_event_bytes;
 	if (!v->is_sent || !defaults_check(ev->data, &fault))
 		add_cause(r, v, CAUSE_INVALID_SETTINGS);
-	if (!json_parse(&all, ev->data, NULL))
+	if (r->is_peer_rill || !json_parse(&all, ev->data, NULL))
 		return;
 	system = json_member(all, "$systemStreamAcl");
 	if (has_members(json_member(all, "$categoryAcl")))
@@ -286,11 +291,16 @@ classify_metadata(const struct mirror_rules *r, const struct entry *entry,
     struct mirror_verdict *v)
 {
 	struct json_fault fault;
+	struct json_value readers;
 	struct settings s;
 
 	if (!settings_read(&s, &entry->event, &fault))
 		return;
-	if (s.acl.n > 0 &&
+	if (!r->is_peer_rill && is_feed(name_base(entry->stream)) &&
+	    acl_find(s.acl, "$r", &readers) &&
+	    lists_role(r, readers, is_not_admins))
+		add_cause(r, v, CAUSE_INDEX_ACL);
+	if (!r->is_peer_rill && s.acl.n > 0 &&
 	    has_role(
 		r, (struct json_value){JSON_KIND_OBJECT, s.acl}, is_unknown))
 		add_cause(r, v, CAUSE_UNKNOWN_ROLE);
@@ -406,29 +416,47 @@ admits(struct json_value list, struct slice wanted)
 	return json_name_is(wanted, IDENTITY_ADMINS);
 }
 
-static enum err
-classify_link(struct txn *tx, const struct mirror_rules *r,
-    const struct entry *entry, struct mirror_verdict *v)
+enum err
+mirror_check_link(struct txn *tx, struct slice stream, const struct event *ev,
+    struct slice *target, bool *opens)
 {
 	struct stream_record of_link, of_target;
 	struct json_value link_readers, target_readers;
-	struct slice target, role;
+	struct slice role;
 	struct roles roles;
 	const char *why;
 	int64_t number;
 	enum err e;
 
-	if (!link_parse_leniently(&entry->event, &number, &target) ||
-	    !name_check(target, &why))
+	*opens = false;
+	if (!link_parse_leniently(ev, &number, target) ||
+	    !name_check(*target, &why))
 		return ERR_OK;
-	if ((e = find_readers(tx, entry->stream, &of_link, &link_readers)) !=
-		ERR_OK ||
-	    (e = find_readers(tx, target, &of_target, &target_readers)) !=
+	if ((e = find_readers(tx, stream, &of_link, &link_readers)) != ERR_OK ||
+	    (e = find_readers(tx, *target, &of_target, &target_readers)) !=
 		ERR_OK)
 		return e;
-	for (roles = roles_of(link_readers); next_role(&roles, &role);)
-		if (!admits(target_readers, role))
-			add_cause(r, v, CAUSE_LINK);
+	for (roles = roles_of(link_readers);
+	     !*opens && next_role(&roles, &role);)
+		*opens = !admits(target_readers, role);
+	return ERR_OK;
+}
+
+/* What the peer had at the switch leaves it no more open than it was. */
+static enum err
+classify_rule(struct txn *tx, const struct mirror_rules *r,
+    const struct entry *entry, struct mirror_verdict *v)
+{
+	struct switchover s;
+	const enum err e = tbl_switchover_get(tx, &s);
+
+	if (e != ERR_OK ||
+	    (!r->is_filling && entry->event.position < s.opened_at))
+		return e;
+	if (slice_is(entry->stream, DEFAULTS_STREAM))
+		classify_settings(r, &entry->event, v);
+	else if (!r->is_peer_rill)
+		add_cause(r, v, CAUSE_POLICY);
 	return ERR_OK;
 }
 
@@ -446,6 +474,9 @@ mirror_classify(struct txn *tx, const struct mirror_rules *r,
 {
 	const struct slice stream = entry->stream;
 	const struct event *ev = &entry->event;
+	bool is_output = false, opens = false;
+	struct slice target;
+	enum err e = ERR_OK;
 
 	*v = (struct mirror_verdict){FATE_SKIPPED, CAUSE_INTERNAL, false};
 	if (is_erasure(r, entry))
@@ -454,8 +485,10 @@ mirror_classify(struct txn *tx, const struct mirror_rules *r,
 	    (slice_is(stream, MIRROR_LOGINS) && is_first_login(ev->data)))
 		return ERR_OK;
 	v->cause = CAUSE_OUTPUT;
-	if (!mirror_copies(stream, ev))
-		return ERR_OK;
+	if (!name_is_meta(stream))
+		e = output_check_ours(tx, stream, ev, &is_output);
+	if (e != ERR_OK || is_output)
+		return e;
 	*v = (struct mirror_verdict){FATE_SENT, CAUSE_NONE, true};
 	if (ev->number == EVENT_NUMBER_TOMB && mirror_is_own_account(r, stream))
 		*v = (struct mirror_verdict){FATE_LOST, CAUSE_OWN_LOGIN, false};
@@ -463,15 +496,17 @@ mirror_classify(struct txn *tx, const struct mirror_rules *r,
 		return ERR_OK;
 	if (name_is_account(stream))
 		return classify_account(tx, r, entry, v);
-	if (slice_is(stream, DEFAULTS_STREAM))
-		classify_settings(r, ev, v);
-	else if (mirror_is_rule(stream))
-		add_cause(r, v, CAUSE_POLICY);
+	if (mirror_is_rule(stream))
+		e = classify_rule(tx, r, entry, v);
 	else if (name_is_meta(stream))
 		classify_metadata(r, entry, v);
 	if (peer_event_size(ev) > r->max_event_bytes)
 		add_cause(r, v, CAUSE_TOO_LARGE);
 	if (r->is_atom && peer_atom_drops_metadata(ev))
 		add_cause(r, v, CAUSE_BINARY);
-	return classify_link(tx, r, entry, v);
+	if (e == ERR_OK && !r->is_peer_rill)
+		e = mirror_check_link(tx, stream, ev, &target, &opens);
+	if (opens)
+		add_cause(r, v, CAUSE_LINK);
+	return e;
 }

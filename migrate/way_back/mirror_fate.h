@@ -46,6 +46,7 @@ enum mirror_cause {
 	CAUSE_POLICY,
 	CAUSE_LINK,
 	CAUSE_OPEN_PEER,
+	CAUSE_INDEX_ACL,
 
 	/* Likewise, but only the peer can show these. */
 	CAUSE_RENUMBERED,
@@ -69,6 +70,7 @@ struct mirror_rules {
 	bool requires_sign_in; /* this node does */
 	bool is_atom;          /* it has no gRPC */
 	size_t max_event_bytes;       /* as peer_event_size() counts */
+	bool is_peer_rill;            /* it enforces all that this store does */
 	const char *login, *password; /* the mirror's; NULL: it has none */
 };
 
@@ -85,7 +87,17 @@ struct mirror_verdict {
 enum err mirror_classify(struct txn *, const struct mirror_rules *,
     const struct entry *, struct mirror_verdict *);
 
-/* Whether events of this stream go back at all; and whether this one does. */
+/*
+ * Whether the event is a link that would show an event on KurrentDB to someone
+ * who may not read that here.  *target then gets the name of its stream.
+ */
+enum err mirror_check_link(struct txn *, struct slice stream,
+    const struct event *, struct slice *target, bool *opens);
+
+/*
+ * Whether events of this stream go back at all; and whether this one is sure
+ * to.  Of one with a projection's stamp, only mirror_classify() can tell.
+ */
 bool mirror_copies_stream(struct slice stream);
 bool mirror_copies(struct slice stream, const struct event *);
 

@@ -9,6 +9,7 @@
 #include "lib/json/json.h"
 #include "lib/terminal/progress.h"
 #include "migrate/sources/source.h"
+#include "migrate/switch/output.h"
 #include "migrate/switch/quiet.h"
 #include "migrate/way_back/mirror_match.h"
 #include "store/bdb/tables/event_ids.h"
@@ -141,12 +142,17 @@ match_event(struct txn *tx, struct matching *m, const struct migrate_event *ev,
     struct sighting *s)
 {
 	const struct event_line *l = &ev->line;
-	const bool is_servers = quiet_classify(ev) != ORIGIN_CLIENT;
+	bool is_servers = quiet_classify(ev) != ORIGIN_CLIENT;
 	const char *why;
-	enum err e = ERR_NO_EVENT;
+	enum err e;
 
 	*s = (struct sighting){
 	    .kind = SIGHTING_MADE, .base = hash_bytes(0, base_of(l->stream))};
+	if (!is_servers && name_check(l->stream, &why) &&
+	    (e = output_check_theirs(tx, l->stream, &l->event, &is_servers)) !=
+		ERR_OK)
+		return e;
+	e = ERR_NO_EVENT;
 	if (name_check(l->stream, &why) &&
 	    !(name_is_meta(l->stream) && mirror_is_revival(&l->event)) &&
 	    (!is_servers || mirror_copies(l->stream, &l->event)))
@@ -187,10 +193,14 @@ enum err
 mirror_read_log(
     struct mirror_state *s, struct rpc_read r, struct event_page *page)
 {
+	enum err e;
+
 	r.timeout_ms = CTL_HTTP_ONCE;
 	s->peer.call = (struct ctl_call){0};
-	return mirror_state_check(
-	    s, rpc_read_get(s->peer.http, &r, &s->peer.call, page));
+	e = rpc_read_get(s->peer.http, &r, &s->peer.call, page);
+	if (e == ERR_OK && page->n > 0)
+		s->rules.is_peer_rill = page->is_from_rill;
+	return mirror_state_check(s, e);
 }
 
 enum err

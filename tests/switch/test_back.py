@@ -15,7 +15,7 @@ from node import BUILD, SOURCE, wait_until
 from old_server import LaunchedNode, OldServer
 from projections import make, status
 from rillctl_client import rillctl, said
-from switching import SECONDS, NewNode
+from switching import SECONDS, NewNode, await_event
 
 PROJECTING = ("--run-projections=All",)
 ORDERS = pb.FilterOptions(stream=pb.Expression(prefixes=[b"order-"]), usual=pb.Nothing())
@@ -201,10 +201,12 @@ def test_a_repeat_sends_again_what_a_rollback_has_taken(old, new):
 
 def test_parked_messages_follow_their_events_to_other_numbers(old, start_server):
     new = start_server(NewNode, *PROJECTING)
-    new.client.append("order-1", event(b"0", metadata=b'{"$v": "1:0:0:4", "$projection": "sums"}'))
+    fill(new, "cart-1", 0)
+    source = "fromStream('cart-1').when({$any: (s, e) => { emit('order-1', 'Made', {}) }})"
+    wait_until(lambda: make(new, "sums", source, emit="true").status == 201, SECONDS, "rill-projector has begun")
+    await_event(new, "order-1")
     fill(new, "order-1", 1, 2, 3)
     new.client.create("order-1")
-    define(new, "sums", "fromAll().when({})")
     handle(new, "order-1", "billing", ["PARK", "PARK", None, None])
     assert "see to 1 message that" in new.switch("back", old.url, "--force")
     assert received(old, "order-1", "billing", 3) == [2, 3]

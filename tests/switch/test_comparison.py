@@ -97,7 +97,7 @@ def test_an_erasure_is_a_difference_until_the_other_side_has_it_too(old, new):
     await_differences(new, 0)
 
 
-def test_placeholders_and_output_are_no_differences_but_an_event_that_cannot_go_back_is(old, start_server):
+def test_placeholders_are_no_differences_but_an_event_that_cannot_go_back_is(old, start_server):
     new = start_server(NewNode, max_event_bytes=4 << 20, max_append_bytes=8 << 20)
     for stream in "truncated", "deleted", "tombstoned", "closed", "counted":
         new.client.append(stream, event(), event(), event())
@@ -106,7 +106,6 @@ def test_placeholders_and_output_are_no_differences_but_an_event_that_cannot_go_
     set_metadata(new, "closed", acl={"$r": "ann", "$w": None})
     new.client.delete("deleted")
     new.client.delete("tombstoned", method="Tombstone")
-    new.client.append("totals", event(metadata=b'{"$v": "1:0:0:4"}'))
     assert rillctl(new.config, "scavenge")[0] == 0
     new.switch("mirror", old.url)
     new.client.append("large", event(b"x" * (2 << 20), json=False))

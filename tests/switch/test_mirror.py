@@ -270,14 +270,6 @@ def test_appends_stay_within_the_limit_and_a_larger_event_is_named(both):
     assert f'"{stream}" has an event that is too large' in both.losses()
 
 
-def test_an_event_after_a_projections_output_is_named(both):
-    stream = unique("outbox")
-    both.new.client.append(stream, event(metadata=b'{"$v":"1:0:0:4","$projection":"mail"}'), event(b'"own"'))
-    await_event(both.old, stream)
-    assert [each.data for each in records(both.old, stream)] == [b'"own"']
-    assert f'"{stream}" has other event numbers' in both.losses()
-
-
 def test_accounts_can_sign_in_until_they_are_disabled(both):
     login, stream = unique("ann"), unique("open")
     account_call(both.new.client, "Create", login, password="first", full_name="Ann")

@@ -185,15 +185,6 @@ def test_it_names_what_is_left_to_a_person(old, new):
         assert numbers(consumer.take(2)) == [0, 1]
 
 
-def test_a_way_back_that_would_stop_is_not_promised(start_server):
-    old, new = start_server(LaunchedNode), start_server(NewNode)
-    record(old, "$settings", "Set", {"$categoryAcl": {"order": {"$r": "$admins"}}})
-    plan = new.switch("over", old.url, "--dry-run")
-    assert "would keep the old server current" not in plan
-    for said in plan, new.switch("over", old.url):
-        assert "the way back would stop at once" in said
-
-
 def emitting(name: str) -> str:
     return f"fromStream('order-1').when({{Noted: (s, e) => {{ emit('{name}.out', 'Made', {{n: e.data.n}}) }}}})"
 
