@@ -291,7 +291,7 @@ output_check_theirs(
 	return e;
 }
 
-/* The stream that has the projection's definition.  False: there is none. */
+/* Print the stream that has the projection's definition; false if none has. */
 static bool
 ask_for_stream(struct ctl_http *http, const struct stamp *s, struct buf *stream)
 {
@@ -308,7 +308,7 @@ ask_for_stream(struct ctl_http *http, const struct stamp *s, struct buf *stream)
 		buf_add_slice(stream, page.events[0].line.event.data);
 	event_page_fini(&page);
 	buf_add_char(stream, '\0');
-	return !buf_failed(stream) && stream->n > sizeof(PROJECTION_OUTPUT);
+	return stream->n > sizeof(PROJECTION_OUTPUT);
 }
 
 bool
@@ -324,9 +324,10 @@ output_ask_peer(struct ctl_http *http, json_t *answers, const struct event *ev)
 	key = xasprintf("%" PRId64 "%.*s", s.id, (int)s.name.n, s.name.p);
 	if (json_object_get(answers, key) == NULL &&
 	    json_object_size(answers) < MAX_ANSWERS) {
-		definition = ask_for_stream(http, &s, &stream)
-				 ? remote_newest(http, stream.p)
-				 : NULL;
+		definition =
+		    ask_for_stream(http, &s, &stream) && !buf_failed(&stream)
+			? remote_newest(http, stream.p)
+			: NULL;
 		json_object_set_new_nocheck(answers, key,
 		    definition != NULL ? definition : json_null());
 	}
