@@ -69,7 +69,7 @@ run_checker(void *arg)
 static enum err
 run_batch(struct suspects *s, struct batch *b)
 {
-	struct checker checkers[SUSPECTS_CONNECTIONS];
+	struct checker checkers[SUSPECTS_CONNECTIONS] = {0};
 	const size_t n = b->n < SUSPECTS_CONNECTIONS ? 1 : SUSPECTS_CONNECTIONS;
 	enum err e = ERR_OK;
 	size_t i;

@@ -354,8 +354,12 @@ checkpoints_translate(struct checkpoints *c, struct slice feed, int64_t next,
 	struct search s;
 	enum err e;
 
-	if (next <= 0 || (is_all && c->has_last && c->last_next == next)) {
-		*out = next <= 0 ? (struct peer_checkpoint){0} : c->last;
+	if (next <= 0) {
+		*out = (struct peer_checkpoint){0};
+		return ERR_OK;
+	}
+	if (is_all && c->has_last && c->last_next == next) {
+		*out = c->last;
 		return ERR_OK;
 	}
 	if ((e = open_search(&s, c, feed, next)) == ERR_OK)

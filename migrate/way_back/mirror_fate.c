@@ -244,7 +244,7 @@ add_cause(const struct mirror_rules *r, struct mirror_verdict *v,
     enum mirror_cause cause)
 {
 	const bool blocks =
-	    cause >= CAUSE_CATEGORY_ACL && !r->is_decided[cause];
+	    !r->is_decided[cause] && cause >= CAUSE_CATEGORY_ACL;
 
 	if (v->fate == FATE_SENT || (blocks && v->fate != FATE_BLOCKED)) {
 		v->fate = blocks ? FATE_BLOCKED : FATE_LOST;

@@ -204,7 +204,7 @@ static enum err
 search_gap(struct txn *tx, void *gap)
 {
 	struct gap *g = gap;
-	const struct entry *entry;
+	const struct entry *entry = NULL;
 	bool is_sent = false;
 	size_t i;
 	enum err e;

@@ -24,7 +24,7 @@ enum err
 tbl_switchover_get(struct txn *tx, void *switchover)
 {
 	struct switchover *s = switchover;
-	unsigned char raw[MAX_SIZE];
+	unsigned char raw[MAX_SIZE] = {0};
 	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
 	enum err e = tbl_get(tx, TABLE_COUNTERS, slice_str(KEY), &v);
 
