@@ -144,6 +144,7 @@ try_kurrentdbs_settings() {
     claim "and has no problem" within 60 inside rillctl status --check
     inside mv /etc/rill/rill.json{.before-switch,}
     inside mv /etc/default/rill-gateway{.before-switch,}
+    inside rm -r /etc/kurrentdb
 }
 
 # Another Rill plays the old server.
