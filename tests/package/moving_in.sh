@@ -161,7 +161,7 @@ try_copying_server() {
     claim "the README's command succeeds" type_as_root "RILL_PASSWORD=changeit $command"
     claim "the service follows" has_event http://127.0.0.1:2113
     claim "the switch succeeds" type_printed docs/moving-in.md 'sudo rillctl switch over'
-    claim "the node takes an event" inside curl -s --fail -u admin:changeit -d '{"from":"Rill"}' \
+    claim "the node takes an event" inside curl -sL --fail -u admin:changeit -d '{"from":"Rill"}' \
         -H 'ES-EventType: tried' -H 'Content-Type: application/json' http://127.0.0.1:2113/streams/order-1
     claim "the service mirrors it" within 60 gives Rill https://old:2113/streams/order-1/1
     claim "turning back succeeds" type_printed docs/way-back.md 'sudo rillctl switch back'
