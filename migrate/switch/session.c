@@ -413,7 +413,7 @@ switch_session_find_hold(struct switch_session *s, struct switch_status *held)
 		sentence =
 		    "This store was restored, and its original may still "
 		    "be mirroring. If that is gone, run `rillctl switch "
-		    "mirror`.";
+		    "mirror TARGET` with the old server's address.";
 	} else if (r.login != NULL &&
 		   is_held(r.hold.for_main_line, r.login, "mainLineHold")) {
 		*held = (struct switch_status){.is_waiting = true};
