@@ -3,10 +3,16 @@
 #include <inttypes.h>
 
 #include "lib/logging/log.h"
+#include "lib/node_client/http.h"
 #include "lib/terminal/text.h"
+#include "migrate/sources/grpc_read.h"
 #include "migrate/way_back/connectors.h"
 #include "migrate/way_back/turn.h"
 #include "store/connectors/connector.h"
+
+#define CAVEATS                                                                \
+	"; create it first if it is missing.  Events after that position may " \
+	"have been delivered already, and will come again"
 
 /* A connector_each_f. */
 static enum err
@@ -40,7 +46,28 @@ way_back_connectors_survey(struct turn *t)
 	return e;
 }
 
-/* A connector_each_f.  A connector starts after the position that it is given.
+/* It only chooses the words, so a failure counts as no. */
+static bool
+is_peer_rill(const struct turn *t)
+{
+	const struct rpc_read newest = {.is_back = true,
+	    .at_end = true,
+	    .count = 1,
+	    .timeout_ms = CTL_HTTP_ONCE};
+	struct event_page page = {0};
+	struct ctl_call call = {0};
+	const bool is_rill =
+	    rpc_read_get(t->context.http, &newest, &call, &page) == ERR_OK &&
+	    page.is_from_rill;
+
+	event_page_fini(&page);
+	return is_rill;
+}
+
+/*
+ * A connector_each_f.  A connector starts after the position that it is given.
+ * The stored one trails the deliveries, and stands still once writes are
+ * refused.
  */
 static enum err
 add_task(void *arg, struct connector *c)
@@ -55,10 +82,15 @@ add_task(void *arg, struct connector *c)
 	log_quote(quoted, slice_str(c->id));
 	e = checkpoints_translate(
 	    &t->checkpoints, slice_str("$all"), connector_position(c), &there);
-	if (e == ERR_OK)
+	if (e == ERR_OK && is_peer_rill(t))
+		briefing_add(&t->briefing, BRIEFING_TASK,
+		    "resume connector %s there with `rillctl connectors start "
+		    "%s %" PRIu64 "`" CAVEATS,
+		    quoted, c->id, there.position.commit);
+	else if (e == ERR_OK)
 		briefing_add(&t->briefing, BRIEFING_TASK,
 		    "reset connector %s there to position %" PRIu64
-		    " before you start it; create it first if it is missing",
+		    " before you start it" CAVEATS,
 		    quoted, there.position.commit);
 	return e;
 }

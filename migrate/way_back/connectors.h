@@ -15,7 +15,7 @@ struct turn;
 enum err way_back_connectors_survey(struct turn *);
 
 /*
- * Add a task for each, with the position to reset it to.  Also fails as
+ * Add a task for each, with the position to resume at.  Also fails as
  * checkpoints_translate().
  */
 enum err way_back_connectors_translate(struct turn *);

@@ -255,7 +255,8 @@ def test_projections_and_connectors_are_left_to_a_person(start_server):
     assert document["phase"] == "turned_back"
     assert re.search('another query here.*: "sums"$', notices, re.M) and 'start over: "mails"' in tasks
     assert status(other, "mails")["status"] == "Stopped"
-    assert f'"order" there to position {other.client.read("order-1")[0].event.event.commit} ' in tasks
+    assert f'`rillctl connectors start order {other.client.read("order-1")[0].event.event.commit}`' in tasks
+    assert "may have been delivered already" in tasks
 
 
 def test_the_example_can_be_repeated_while_rill_takes_writes(old, new):
