@@ -25,20 +25,21 @@
 #include "migrate/switch/quiet.h"
 #include "migrate/switch/rehearsal.h"
 #include "migrate/switch/session.h"
+#include "store/process/switch_status.h"
 #include "store/process/transaction.h"
 
 /*
- * The document that a repeat goes by:
+ * The document SWITCH_OVER, which a repeat and the status go by:
  *
  *   connectors    of the old server, see migrate_connectors_resume(); written
  *                 before any is stopped
  *   refused       events that any try could not copy
  *   openedAt      written just before the opening, which has happened if the
  *                 phase has the same position
+ *   opened        that time, in ticks
  *   peer, isRill, isPreserving, differ   as they were then
  *   isDone        projections and connectors have been started
  */
-#define RECORD "over"
 
 #define DEFAULT_TIMEOUT_S 30   /* for the old server to become quiet */
 #define LOOK_MS           100  /* between two looks at it, and for one */
@@ -72,13 +73,13 @@ read_record(struct txn *tx, void *over)
 
 	json_decref(o->record);
 	o->record = NULL;
-	return tbl_switchover_get_document(tx, RECORD, &o->record);
+	return tbl_switchover_get_document(tx, SWITCH_OVER, &o->record);
 }
 
 static enum err
 write_record(struct txn *tx, void *record)
 {
-	return tbl_switchover_put_document(tx, RECORD, record);
+	return tbl_switchover_put_document(tx, SWITCH_OVER, record);
 }
 
 static enum err
@@ -329,6 +330,7 @@ open_for_writes(struct over *o)
 		(json_int_t)end, "peer", s->state.peer, "isRill", c->is_rill,
 		"isPreserving", c->is_preserving, "differ",
 		(json_int_t)o->differ, "refused", (json_int_t)o->copy.refused));
+	object_set_int(o->record, "opened", clock_now_ticks());
 	if ((e = save_record(o)) != ERR_OK)
 		return e;
 	s->state.opened_at = end;

@@ -5,14 +5,15 @@
 #include "lib/json/object.h"
 #include "lib/terminal/text.h"
 #include "migrate/switch/status.h"
-#include "store/bdb/tables/switchover.h"
+#include "store/process/switch_status.h"
 
 /* over.c describes its record. */
 enum err
 switch_status_add_connectors(struct txn *tx, void *document)
 {
 	json_t *record = NULL, *ids = json_array(), *listed, *one;
-	const enum err e = tbl_switchover_get_document(tx, "over", &record);
+	const enum err e =
+	    tbl_switchover_get_document(tx, SWITCH_OVER, &record);
 	const char *id;
 
 	listed = json_object_get(record, "connectors");
@@ -113,6 +114,7 @@ switch_status_print(const json_t *d)
 	if (object_has_text(d, "phase", "none")) {
 		puts("this node neither follows nor mirrors another server");
 		print_connectors(d);
+		print_row("next", object_text(d, "advice"));
 		return;
 	}
 	print_phase("phase", d);

@@ -63,6 +63,11 @@ problems_check_switch(struct problems *list, struct store *store)
 		add_problem(list, &r, PROBLEM_SWITCH_STOPPED, r.written,
 		    "Turning back has not finished, and this node refuses "
 		    "writes.");
+	if (r.is_unfinished && !r.status.is_stopped &&
+	    clock_has_elapsed(r.unfinished_since, WAITING_TICKS))
+		add_problem(list, &r, PROBLEM_SWITCH_STOPPED,
+		    r.unfinished_since,
+		    "This node takes writes, but the switch has not finished.");
 	if (!switch_phase_has_service(r.state.phase))
 		return ERR_OK;
 	check_service(list, &r);

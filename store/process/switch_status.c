@@ -38,6 +38,23 @@ unpack_status(struct switch_status *s, const json_t *d)
 	    s->sentence, sizeof(s->sentence), "%s", object_text(d, "reason"));
 }
 
+static enum err
+get_unfinished(struct txn *tx, struct switch_report *r)
+{
+	json_t *d = NULL;
+	enum err e = ERR_OK;
+
+	if (r->state.opened_at > 0 &&
+	    !switch_phase_refuses_writes(r->state.phase))
+		e = tbl_switchover_get_document(tx, SWITCH_OVER, &d);
+	r->is_unfinished =
+	    d != NULL && !object_flag(d, "isDone") &&
+	    (uint64_t)object_int(d, "openedAt") == r->state.opened_at;
+	r->unfinished_since = object_int(d, "opened");
+	json_decref(d);
+	return e;
+}
+
 enum err
 switch_report_get(struct txn *tx, void *report)
 {
@@ -51,7 +68,7 @@ switch_report_get(struct txn *tx, void *report)
 	r->written = object_int(d, "written");
 	r->behind_since = object_int(d, "behindSince");
 	json_decref(d);
-	return e;
+	return e == ERR_OK ? get_unfinished(tx, r) : e;
 }
 
 static bool
@@ -114,6 +131,8 @@ switch_report_health(const struct switch_report *r)
 bool
 switch_report_is_well(const struct switch_report *r)
 {
+	if (r->is_unfinished)
+		return false;
 	if (!switch_phase_has_service(r->state.phase))
 		return r->state.phase != SWITCH_TURNING_BACK;
 	return switch_report_health(r) == SWITCH_RUNNING &&
@@ -161,6 +180,9 @@ advise_service(const struct switch_report *r)
 const char *
 switch_report_advise(const struct switch_report *r)
 {
+	if (r->is_unfinished && !r->status.is_stopped)
+		return "Projections and connectors may still wait. If `rillctl "
+		       "switch over` is no longer running, run it again.";
 	if (switch_phase_has_service(r->state.phase))
 		return advise_service(r);
 	if (r->state.phase == SWITCH_TURNING_BACK)

@@ -20,6 +20,9 @@
 #define SWITCH_LOGIN      "login"
 #define SWITCH_LOGIN_SEAL "$switch"
 
+/* The document of `rillctl switch over`, which describes it. */
+#define SWITCH_OVER "over"
+
 /* The exit status by which the service stops for good, after it has said why.
  */
 #define SWITCH_EXIT_STOPPED EX_PROTOCOL
@@ -46,6 +49,10 @@ struct switch_report {
 	struct switch_status status;
 	int64_t written;      /* 0: there is no status, and it is all zero */
 	int64_t behind_since; /* it has waited, or lagged by a minute; 0: no */
+
+	/* `switch over` has opened the store, and not done what follows. */
+	bool is_unfinished;
+	int64_t unfinished_since;
 };
 
 /* From the best to the worst. */
@@ -78,7 +85,7 @@ enum err switch_report_clear(struct txn *);
 
 enum switch_health switch_report_health(const struct switch_report *);
 
-/* Whether it keeps up, and has found no difference; or has nothing to do. */
+/* Whether nothing is unfinished, lags or differs. */
 bool switch_report_is_well(const struct switch_report *);
 
 /* What a person can do next, in a sentence; "": nothing. */

@@ -235,8 +235,10 @@ def test_a_repeat_completes_a_switch_that_died_at_the_opening(old, start_server)
         assert command.wait(SECONDS) == -signal.SIGPIPE, said
     old.stop()
     write(new, "order-1", 4)
+    assert "`rillctl switch over` is no longer running" in new.switch("status", status=TEMPFAIL)
     assert 'projection "runs" runs here' in new.switch("over")
     await_event(new, "runs.out", 4)
+    assert new.status()["isWell"]
 
 
 def test_a_rills_indexes_keep_their_numbers_up_to_the_last_event(start_server):
