@@ -8,6 +8,7 @@ import { randomUUID } from "node:crypto";
 import { redact, log } from "./log.mjs";
 import { nextOf } from "./merge_input.mjs";
 import { LINES, address, linesOf } from "./node.mjs";
+import { markId } from "./stamp.mjs";
 
 const CONCURRENCY = 16; // streams at a time
 const PAGE = 1000;
@@ -39,7 +40,8 @@ async function isAllEarlier(node, stream, last, { stamp, signal }) {
 async function truncate(node, stream, first, { as, signal }) {
   const before = await node.newest(`$$${stream}`, signal);
   const response = await node.requestWithRetry("POST", `${address(stream)}/metadata`, {
-    headers: { "Content-Type": "application/json", "ES-EventId": randomUUID(), "ES-ExpectedVersion": String(before?.number ?? -1) },
+    headers: { "Content-Type": "application/json", "ES-EventId": markId(randomUUID(), `$$${stream}`),
+      "ES-ExpectedVersion": String(before?.number ?? -1) },
     body: JSON.stringify({ ...(typeof before?.data === "object" ? before.data : {}), $tb: first }),
     as: stream.startsWith("$projections-") ? undefined : as, signal });
   // Somebody has changed the metadata meanwhile, or the node has failed: the runner tries again.

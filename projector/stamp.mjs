@@ -4,6 +4,20 @@ import { membersOf } from "./links.mjs";
 import { isFrom } from "./migrated/history.mjs";
 
 const FORMAT = 4; // of $v, as KurrentDB counts
+const FNV_PRIME = 0x01000193;
+
+/**
+ * An id that shows that a projection wrote the event to this stream: an application may pass on a stamp, or an id, but
+ * then the two do not fit.  The last four bytes are the FNV-1a hash of the first four and the name.  See
+ * migrate/switch/output.h.
+ * @param {string} id a random one @param {string} stream
+ */
+export function markId(id, stream) {
+  let hash = 0x811c9dc5;
+  for (let i = 0; i < 8; i += 2) hash = Math.imul(hash ^ Number.parseInt(id.slice(i, i + 2), 16), FNV_PRIME);
+  for (const byte of Buffer.from(stream)) hash = Math.imul(hash ^ byte, FNV_PRIME);
+  return id.slice(0, -8) + (hash >>> 0).toString(16).padStart(8, "0");
+}
 
 export class Stamp {
   #id;

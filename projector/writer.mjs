@@ -10,6 +10,7 @@ import { appendTogether } from "./checkpoints.mjs";
 import { redact } from "./log.mjs";
 import { address } from "./node.mjs";
 import { hideEarlierRuns } from "./reset.mjs";
+import { markId } from "./stamp.mjs";
 import { stateWrites } from "./state_streams.mjs";
 import { STATE_METADATA, StateReader, printStates } from "./states.mjs";
 import { baseOf, targetError, isReserved } from "./targets.mjs";
@@ -285,6 +286,7 @@ export class Writer {
     /** @type {Map<string, Event[]>} */
     const events = new Map();
     const add = (/** @type {string} */ stream, /** @type {Event} */ one) => {
+      if (Object(one.metadata).$projection !== undefined) one.eventId = markId(one.eventId, stream);
       const existing = events.get(stream);
       if (existing) existing.push(one);
       else events.set(stream, [one]);

@@ -11,7 +11,6 @@
 #include "migrate/sources/lookup.h"
 #include "migrate/sources/requests.h"
 #include "migrate/switch/output.h"
-#include "store/bdb/tables/all.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
@@ -22,6 +21,8 @@
 
 #define REGISTRY    PROJECTION_OUTPUT "$all" /* its numbers are the ids */
 #define MAX_ANSWERS 1000
+#define FNV_BASIS   0x811c9dc5U
+#define FNV_PRIME   0x01000193U
 
 struct stamp {
 	struct slice name; /* as JSON; empty: KurrentDB's stamp */
@@ -67,6 +68,33 @@ output_is_stamped(const struct event *ev)
 	struct stamp s;
 
 	return read_stamp(ev, &s);
+}
+
+static bool
+is_marked(struct slice stream, const struct event *ev)
+{
+	const unsigned char *id = ev->id.b;
+	uint32_t hash = FNV_BASIS, mark = 0;
+	size_t i;
+
+	for (i = 0; i < sizeof(mark); i++) {
+		hash = (hash ^ id[i]) * FNV_PRIME;
+		mark = mark << 8 | id[sizeof(ev->id.b) - sizeof(mark) + i];
+	}
+	for (i = 0; i < stream.n; i++)
+		hash = (hash ^ (unsigned char)stream.p[i]) * FNV_PRIME;
+	return hash == mark;
+}
+
+/* One id in four billion seems marked by chance, so the rest must fit too. */
+bool
+output_is_reset(struct slice stream, const struct event *ev)
+{
+	struct json_value all;
+
+	return name_is_meta(stream) && ev->metadata.n == 0 &&
+	       is_marked(stream, ev) && json_parse(&all, ev->data, NULL) &&
+	       json_member(all, "$tb").kind == JSON_KIND_NUMBER;
 }
 
 static bool
@@ -162,33 +190,20 @@ find_author(struct inquiry *q)
 	return e == ERR_NO_STREAM ? ERR_OK : e;
 }
 
-/* Within a commit, each event is one tick younger than the one before. */
-static bool
-are_of_one_commit(const struct event *first, const struct event *later)
-{
-	return later->position > first->position &&
-	       later->created > first->created &&
-	       (uint64_t)later->created - (uint64_t)first->created <=
-		   later->position - first->position;
-}
-
-/* Rill's projections create a stream together with its metadata. */
+/* Rill's projections give metadata to a stream that they begin without any. */
 static enum err
-check_creation(const struct inquiry *q, const struct event *first, bool *is)
+check_metadata(const struct inquiry *q, bool *is)
 {
 	char name[STREAM_MAX_META_NAME];
 	struct stream_record meta;
-	struct event ev;
-	enum err e = tbl_streams_get(q->tx, name_meta(name, q->stream), &meta);
+	const enum err e =
+	    tbl_streams_get(q->tx, name_meta(name, q->stream), &meta);
 
 	*is = e == ERR_OK;
-	if (e == ERR_OK && first->number == 0 &&
-	    (e = read_event(q, meta.id, 0, &ev)) == ERR_OK)
-		*is = are_of_one_commit(&ev, first);
-	return e == ERR_NO_STREAM || e == ERR_NO_EVENT ? ERR_OK : e;
+	return e == ERR_NO_STREAM ? ERR_OK : e;
 }
 
-/* What KurrentDB's projections wrote was here before the switch. */
+/* Output without a mark was here before the switch. */
 static enum err
 check_moved(struct txn *tx, const struct event *ev, bool *is)
 {
@@ -212,30 +227,10 @@ check_owner(const struct inquiry *q, bool *is)
 	if (e != ERR_OK || name_is_meta(q->stream) ||
 	    (e = read_event(q, r.id, r.first, &first)) != ERR_OK)
 		return e == ERR_NO_STREAM || e == ERR_NO_EVENT ? ERR_OK : e;
-	if (!(*is = read_stamp(&first, &s)))
+	if (!(*is = read_stamp(&first, &s)) || is_marked(q->stream, &first))
 		return ERR_OK;
-	return s.name.n > 0 ? check_creation(q, &first, is)
-			    : check_moved(q->tx, &first, is);
-}
-
-/*
- * The progress of Rill's projection follows its output in the same commit,
- * until it is scavenged.
- */
-static enum err
-check_commit(const struct inquiry *q, bool *is)
-{
-	const uint64_t next = q->event->position + 1;
-	struct all_row row;
-	struct event after;
-	size_t n = 1;
-	enum err e = tbl_all_read(q->tx, next, &row, &n);
-
-	*is = e == ERR_OK && n > 0;
-	if (*is && row.position == next &&
-	    (e = read_event(q, row.stream_id, row.number, &after)) == ERR_OK)
-		*is = are_of_one_commit(q->event, &after);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
+	e = check_moved(q->tx, &first, is);
+	return e == ERR_OK && *is && s.name.n > 0 ? check_metadata(q, is) : e;
 }
 
 static enum err
@@ -257,10 +252,10 @@ output_check_ours(
 	struct inquiry q = {.tx = tx, .stream = stream, .event = ev};
 	enum err e;
 
-	if (!(*is = read_stamp(ev, &q.stamp)))
+	if (!(*is = read_stamp(ev, &q.stamp)) || is_marked(stream, ev))
 		return ERR_OK;
 	q.page = page_new();
-	e = q.stamp.name.n > 0 ? check_commit(&q, is) : check_moved(tx, ev, is);
+	e = check_moved(tx, ev, is);
 	if (e == ERR_OK && *is)
 		e = check_stamp(&q, is);
 	page_free(&q.page);
@@ -278,7 +273,7 @@ output_check_theirs(
 	int64_t number;
 	enum err e;
 
-	if (!(*is = read_stamp(ev, &q.stamp)))
+	if (!(*is = read_stamp(ev, &q.stamp)) || is_marked(stream, ev))
 		return ERR_OK;
 	q.page = page_new();
 	if ((e = tbl_streams_get(tx, stream, &r)) == ERR_OK &&

@@ -3,8 +3,12 @@
  *
  * Rill's projections stamp their output with $projection, their name, and
  * KurrentDB's with $v, "id:epoch:version:format".  But an application may pass
- * on the metadata of an event that it handles.  So a stamp counts only if there
- * is or was a projection that it fits, and the stream is not a client's.
+ * on the metadata of an event that it handles.  So Rill's projections also mark
+ * the event's id, in a way that fits only its stream (projector/stamp.mjs).
+ *
+ * KurrentDB and Rill 0.5.0 make no such mark.  Their stamp counts only on the
+ * peer or from before the switch, if there is or was a projection that it fits,
+ * and the stream is not a client's.
  */
 #ifndef MIGRATE_SWITCH_OUTPUT_H
 #define MIGRATE_SWITCH_OUTPUT_H
@@ -21,6 +25,9 @@ struct txn;
 
 /* False: it is no output, whatever the functions below would find. */
 bool output_is_stamped(const struct event *);
+
+/* Whether it is the metadata by which a projection hides its earlier runs. */
+bool output_is_reset(struct slice stream, const struct event *);
 
 /*
  * For an event of this store, and for one of the peer, by what this store

@@ -10,6 +10,7 @@
 #include "store/access/defaults.h"
 #include "store/access/policies.h"
 #include "store/accounts/account.h"
+#include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/tables/switchover.h"
 #include "store/events/index_name.h"
@@ -143,7 +144,8 @@ bool
 mirror_copies(struct slice stream, const struct event *ev)
 {
 	return mirror_copies_stream(stream) &&
-	       (name_is_meta(stream) || !output_is_stamped(ev));
+	       !(name_is_meta(stream) ? output_is_reset(stream, ev)
+				      : output_is_stamped(ev));
 }
 
 bool
@@ -195,8 +197,6 @@ next_role(struct roles *r, struct slice *role)
 	return true;
 }
 
-typedef bool role_test_f(const struct mirror_rules *, struct slice role);
-
 static bool
 is_unknown(const struct mirror_rules *r, struct slice role)
 {
@@ -206,35 +206,48 @@ is_unknown(const struct mirror_rules *r, struct slice role)
 }
 
 static bool
-is_not_admins(const struct mirror_rules *r, struct slice role)
-{
-	(void)r;
-	return !json_name_is(role, IDENTITY_ADMINS);
-}
-
-static bool
-lists_role(
-    const struct mirror_rules *r, struct json_value list, role_test_f *test)
+has_name(struct json_value list, struct slice wanted)
 {
 	struct roles roles = roles_of(list);
 	struct slice role;
 
 	while (next_role(&roles, &role))
-		if (test(r, role))
+		if (slice_eq(role, wanted))
+			return true;
+	return false;
+}
+
+/* Whether an ACL gives the right to a role, but $admins, that lacked it. */
+static bool
+widens(struct json_value acl, struct json_value before, const char *right)
+{
+	struct json_value list, had = {JSON_KIND_NULL, {"", 0}};
+	struct roles roles;
+	struct slice role;
+
+	if (acl.kind != JSON_KIND_OBJECT || !acl_find(acl.text, right, &list))
+		return false;
+	if (before.kind == JSON_KIND_OBJECT)
+		acl_find(before.text, right, &had);
+	for (roles = roles_of(list); next_role(&roles, &role);)
+		if (!json_name_is(role, IDENTITY_ADMINS) &&
+		    !has_name(had, role))
 			return true;
 	return false;
 }
 
 static bool
-has_role(const struct mirror_rules *r, struct json_value acl, role_test_f *test)
+has_unknown_role(const struct mirror_rules *r, struct json_value acl)
 {
 	struct json_value list;
-	struct slice name;
+	struct slice name, role;
 	struct json_iter it;
+	struct roles roles;
 
 	for (json_iter_init(&it, acl); json_iter_member(&it, &name, &list);)
-		if (lists_role(r, list, test))
-			return true;
+		for (roles = roles_of(list); next_role(&roles, &role);)
+			if (is_unknown(r, role))
+				return true;
 	return false;
 }
 
@@ -263,24 +276,49 @@ has_members(struct json_value object)
 	return json_iter_member(&it, &name, &v);
 }
 
+/*
+ * The document that the event replaces, which the peer has had; null if there
+ * is none, or it is no longer stored.
+ */
+static enum err
+read_previous(struct txn *tx, const struct entry *entry, struct page *page,
+    struct json_value *document)
+{
+	struct event ev = {.number = entry->event.number - 1};
+	struct stream_record record;
+	enum err e = ERR_NO_EVENT;
+
+	if (ev.number >= 0 &&
+	    (e = tbl_streams_get(tx, entry->stream, &record)) == ERR_OK)
+		e = tbl_events_get(tx, page, record.id, &ev);
+	if (e != ERR_OK || (ev.flags & EVENT_IGNORED) != 0 ||
+	    !json_parse(document, ev.data, NULL))
+		*document = (struct json_value){JSON_KIND_NULL, {"", 0}};
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
 static void
 classify_settings(const struct mirror_rules *r, const struct event *ev,
-    struct mirror_verdict *v)
+    struct json_value before, struct mirror_verdict *v)
 {
-	struct json_value all = {JSON_KIND_NULL, {"", 0}}, system;
+	static const char *const rights[] = {"$r", "$w", "$d", "$mr", "$mw"};
+	struct json_value all = {JSON_KIND_NULL, {"", 0}};
 	struct json_fault fault;
+	size_t i;
 
 	v->is_sent = peer_event_size(ev) <= r->max_event_bytes;
 	if (!v->is_sent || !defaults_check(ev->data, &fault))
 		add_cause(r, v, CAUSE_INVALID_SETTINGS);
-	if (r->is_peer_rill || !json_parse(&all, ev->data, NULL))
+	if (r->is_peer_rill || !json_parse(&all, ev->data, NULL) ||
+	    slice_eq(all.text, before.text))
 		return;
-	system = json_member(all, "$systemStreamAcl");
 	if (has_members(json_member(all, "$categoryAcl")))
 		add_cause(r, v, CAUSE_CATEGORY_ACL);
-	if (has_role(r, system, is_not_admins))
-		add_cause(r, v, CAUSE_SYSTEM_ACL);
-	if (has_role(r, json_member(all, "$userStreamAcl"), is_unknown))
+	for (i = 0; i < sizeof(rights) / sizeof(rights[0]); i++)
+		if (widens(json_member(all, "$systemStreamAcl"),
+			json_member(before, "$systemStreamAcl"), rights[i]))
+			add_cause(r, v, CAUSE_SYSTEM_ACL);
+	if (has_unknown_role(r, json_member(all, "$userStreamAcl")))
 		add_cause(r, v, CAUSE_UNKNOWN_ROLE);
 	if (has_members(json_member(all, RETENTION_MEMBER)))
 		add_cause(r, v, CAUSE_RETENTION);
@@ -288,22 +326,22 @@ classify_settings(const struct mirror_rules *r, const struct event *ev,
 
 static void
 classify_metadata(const struct mirror_rules *r, const struct entry *entry,
-    struct mirror_verdict *v)
+    struct json_value before, struct mirror_verdict *v)
 {
 	struct json_fault fault;
-	struct json_value readers;
+	struct json_value acl;
 	struct settings s;
 
 	if (!settings_read(&s, &entry->event, &fault))
 		return;
-	if (!r->is_peer_rill && is_feed(name_base(entry->stream)) &&
-	    acl_find(s.acl, "$r", &readers) &&
-	    lists_role(r, readers, is_not_admins))
-		add_cause(r, v, CAUSE_INDEX_ACL);
-	if (!r->is_peer_rill && s.acl.n > 0 &&
-	    has_role(
-		r, (struct json_value){JSON_KIND_OBJECT, s.acl}, is_unknown))
-		add_cause(r, v, CAUSE_UNKNOWN_ROLE);
+	acl = (struct json_value){JSON_KIND_OBJECT, s.acl};
+	if (!r->is_peer_rill && s.acl.n > 0) {
+		if (is_feed(name_base(entry->stream)) &&
+		    widens(acl, json_member(before, "$acl"), "$r"))
+			add_cause(r, v, CAUSE_INDEX_ACL);
+		if (has_unknown_role(r, acl))
+			add_cause(r, v, CAUSE_UNKNOWN_ROLE);
+	}
 	if (settings_soft_deleted(&s) &&
 	    mirror_is_own_account(r, name_base(entry->stream))) {
 		add_cause(r, v, CAUSE_OWN_LOGIN);
@@ -445,7 +483,8 @@ mirror_check_link(struct txn *tx, struct slice stream, const struct event *ev,
 /* What the peer had at the switch leaves it no more open than it was. */
 static enum err
 classify_rule(struct txn *tx, const struct mirror_rules *r,
-    const struct entry *entry, struct mirror_verdict *v)
+    const struct entry *entry, struct json_value before,
+    struct mirror_verdict *v)
 {
 	struct switchover s;
 	const enum err e = tbl_switchover_get(tx, &s);
@@ -454,10 +493,27 @@ classify_rule(struct txn *tx, const struct mirror_rules *r,
 	    (!r->is_filling && entry->event.position < s.opened_at))
 		return e;
 	if (slice_is(entry->stream, DEFAULTS_STREAM))
-		classify_settings(r, &entry->event, v);
+		classify_settings(r, &entry->event, before, v);
 	else if (!r->is_peer_rill)
 		add_cause(r, v, CAUSE_POLICY);
 	return ERR_OK;
+}
+
+/* For a rule, or metadata. */
+static enum err
+classify_document(struct txn *tx, const struct mirror_rules *r,
+    const struct entry *entry, struct mirror_verdict *v)
+{
+	struct page *page = page_new();
+	struct json_value before;
+	enum err e = read_previous(tx, entry, page, &before);
+
+	if (e == ERR_OK && name_is_meta(entry->stream))
+		classify_metadata(r, entry, before, v);
+	else if (e == ERR_OK)
+		e = classify_rule(tx, r, entry, before, v);
+	page_free(&page);
+	return e;
 }
 
 static bool
@@ -485,7 +541,9 @@ mirror_classify(struct txn *tx, const struct mirror_rules *r,
 	    (slice_is(stream, MIRROR_LOGINS) && is_first_login(ev->data)))
 		return ERR_OK;
 	v->cause = CAUSE_OUTPUT;
-	if (!name_is_meta(stream))
+	if (name_is_meta(stream))
+		is_output = output_is_reset(stream, ev);
+	else
 		e = output_check_ours(tx, stream, ev, &is_output);
 	if (e != ERR_OK || is_output)
 		return e;
@@ -496,10 +554,8 @@ mirror_classify(struct txn *tx, const struct mirror_rules *r,
 		return ERR_OK;
 	if (name_is_account(stream))
 		return classify_account(tx, r, entry, v);
-	if (mirror_is_rule(stream))
-		e = classify_rule(tx, r, entry, v);
-	else if (name_is_meta(stream))
-		classify_metadata(r, entry, v);
+	if (mirror_is_rule(stream) || name_is_meta(stream))
+		e = classify_document(tx, r, entry, v);
 	if (peer_event_size(ev) > r->max_event_bytes)
 		add_cause(r, v, CAUSE_TOO_LARGE);
 	if (r->is_atom && peer_atom_drops_metadata(ev))

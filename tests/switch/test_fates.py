@@ -5,8 +5,8 @@ import threading
 
 from calls import event
 from old_server import LaunchedNode, OldServer
-from projections import make
-from switching import NewNode, await_event
+from projections import command, make
+from switching import NewNode, await_event, wait_until
 
 STAMP = b'{"$v": "3:-1:1:4"}'
 
@@ -39,6 +39,25 @@ def test_only_a_projections_own_events_stay_here(old, start_server):
     assert '"outbox" has other event numbers' in new.switch("mirror")
     old.client.append("invoice-2", event(metadata=STAMP))
     assert "invoice-2" in await_stop(new)
+
+
+def test_output_to_several_streams_stays_here_also_after_a_reset(start_server):
+    old, new = (start_server(kind, "--run-projections=All") for kind in (LaunchedNode, NewNode))
+    streams = "outbox", "feed", "büro-1"
+    put(old, "$$outbox", {"$acl": {"$r": "mailer"}})
+    query = ("fromStream('order-1').when({$any: (s, e) => {"
+             " emit('outbox', 'Made', {}); linkTo('feed', e); emit('b\\u00fcro-1', 'Made', {}) }})")
+    wait_until(lambda: make(old, "mail", query, emit="yes").status == 201, 20, "the projector")
+    old.client.append("order-1", event())
+    await_event(old, "outbox")
+    new.switch("over", old.url)
+    for number in 1, 2:
+        new.client.append("order-1", event())
+        await_event(new, "outbox", number), await_event(old, "outbox", number)
+    command(new, "mail", "reset"), command(new, "mail", "enable")
+    await_event(new, "outbox", 5)
+    assert ", 0 differ" in new.switch("back")
+    assert [len(records(old, stream)) for stream in streams] == [3, 3, 3]
 
 
 def test_a_client_that_passes_on_a_stamp_is_not_quiet(old, new):
@@ -84,6 +103,20 @@ def test_rules_that_the_peer_had_do_not_stop_the_mirror(old, new):
     new.switch("over", old.url, "--closed")
     new.client.append("order-1", event())
     assert ", 0 differ" in new.switch("back")
+
+
+def test_only_a_new_role_in_a_rule_stops_the_mirror(old, new):
+    rules = {"$$$all": {"$acl": {"$r": "readers"}}, "$settings": {"$systemStreamAcl": {"$r": ["$admins", "readers"]}}}
+    old.client.append("order-1", event())
+    for stream, document in rules.items():
+        put(old, stream, document)
+    new.switch("over", old.url)
+    for stream, document in rules.items():
+        put(new, stream, document)
+    new.client.append("order-1", event())
+    await_event(old, "order-1", 1)
+    put(new, "$$$all", {"$acl": {"$r": ["readers", "guests"]}})
+    assert "opens an index" in await_stop(new)
 
 
 def test_a_rill_gets_the_rules_that_only_rill_enforces(start_server, new):
