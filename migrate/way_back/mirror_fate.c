@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
@@ -314,7 +315,7 @@ classify_settings(const struct mirror_rules *r, const struct event *ev,
 		return;
 	if (has_members(json_member(all, "$categoryAcl")))
 		add_cause(r, v, CAUSE_CATEGORY_ACL);
-	for (i = 0; i < sizeof(rights) / sizeof(rights[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(rights); i++)
 		if (widens(json_member(all, "$systemStreamAcl"),
 			json_member(before, "$systemStreamAcl"), rights[i]))
 			add_cause(r, v, CAUSE_SYSTEM_ACL);
