@@ -370,11 +370,20 @@ is_first_login(struct slice login)
 	return slice_is(login, ACCOUNT_ADMIN) || slice_is(login, ACCOUNT_OPS);
 }
 
-/* It must not undo a password that the peer was given. */
+/*
+ * It must not undo a password that the peer was given.  A move from a Rill
+ * renumbers the first event, but keeps the id that is made of its stream's
+ * name.
+ */
 static bool
-is_untouched(const struct account *a)
+is_untouched(const struct account *a, const struct entry *entry)
 {
-	return a->mark.number == 0 && is_first_login(a->login) &&
+	struct guid first;
+
+	guid_from_name(&first, entry->stream);
+	return (a->mark.number == 0 ||
+		   guid_cmp(&entry->event.id, &first) == 0) &&
+	       is_first_login(a->login) &&
 	       account_has_password(
 		   a, slice_str(FIRST_PASSWORD), ACCOUNT_MIN_COST);
 }
@@ -398,7 +407,7 @@ classify_account(struct txn *tx, const struct mirror_rules *r,
 		slice_from(entry->stream, strlen(NAME_OF_ACCOUNTS)),
 		ev) != ERR_OK)
 		a = NULL;
-	if (a != NULL && is_untouched(a))
+	if (a != NULL && is_untouched(a, entry))
 		cause = CAUSE_INTERNAL;
 	else if (mirror_is_own_account(r, entry->stream))
 		cause = a != NULL && admits_mirror(r, a) ? CAUSE_NONE

@@ -315,3 +315,10 @@ def test_a_rills_connector_comes_with_its_position(start_server, receiver):
     write(new, "hook-1", 1)
     Connector(new, "hook").start()
     assert receiver.data(2) == [{"n": 0}, {"n": 1}]
+
+
+def test_default_accounts_are_no_loss_if_the_old_server_had_no_events(start_server):
+    """The mirror then starts before them, and the move has given them new numbers."""
+    old, new = start_server(LaunchedNode), start_server(NewNode)
+    new.switch("over", old.url)
+    assert "$user-" not in new.switch("back")
