@@ -4,7 +4,7 @@ import json
 import threading
 
 from calls import event
-from old_server import LaunchedNode, OldServer
+from old_server import LaunchedNode
 from projections import command, make
 from switching import NewNode, await_event, wait_until
 
