@@ -36,6 +36,15 @@ CASES = {
 }
 
 
+class Lenient(Recorded):
+    """Shows an administrator what KurrentDB shows under each of those documents."""
+
+    def readable(self, name):
+        if name.startswith("odd-") and list(CASES.values())[int(name[4:])] == LAST_TWO:
+            return self.streams[name][-2:]
+        return super().readable(name) if name.startswith("$") else self.streams.get(name)
+
+
 def new_node(folder):
     return started(Node(folder, password_cost=1, scavenge_hours=0))
 
@@ -76,7 +85,7 @@ def moved(tmp_path_factory):
         add_stream(log, f"odd-{n}", document)
     add_stream(log, "bytes", b'{"$acl":{"$r":"bob"}}', is_json=False)
     add_stream(log, "deleted", IGNORED[0])
-    with new_node(tmp_path_factory.mktemp("moved")) as node, Recorded(log) as old:
+    with new_node(tmp_path_factory.mktemp("moved")) as node, Lenient(log) as old:
         node.said = migrate(node, old, "--verify")
         run(node, "scavenge")
         run(node, "verify")
