@@ -9,22 +9,39 @@
 #include "lib/spelling.h"
 #include "lib/terminal/text.h"
 
-int
-ctl_text_fail(int result, const char *fmt, ...)
+static void __attribute__((format(printf, 1, 0)))
+report(const char *fmt, va_list ap)
 {
-	va_list ap;
 	char *text;
-	int n;
+	const int n = vasprintf(&text, fmt, ap);
 
-	va_start(ap, fmt);
-	n = vasprintf(&text, fmt, ap);
-	va_end(ap);
 	if (n < 0)
 		abort(); /* as xasprintf() would */
 	fputs("rillctl: ", stderr);
 	ctl_text_print_lines(stderr, slice(text, (size_t)n));
 	free(text);
+}
+
+int
+ctl_text_fail(int result, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	report(fmt, ap);
+	va_end(ap);
 	return result;
+}
+
+enum err
+ctl_text_error(enum err e, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	report(fmt, ap);
+	va_end(ap);
+	return e;
 }
 
 /*

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+#include "lib/err.h"
 #include "lib/slice.h"
 
 struct json_t; /* of jansson */
@@ -17,6 +18,10 @@ struct spelling;
  * ctl_text_print_lines() does.  Returns result.
  */
 int ctl_text_fail(int result, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* The same for a caller that returns an error. */
+enum err ctl_text_error(enum err, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* The same in words of others, printed as below. */

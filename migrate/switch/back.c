@@ -240,7 +240,7 @@ refuse_differences(struct back *b)
 {
 	if (b->differ == 0 || b->options->force)
 		return ERR_OK;
-	return ctl_text_fail(ERR_INVALID,
+	return ctl_text_error(ERR_INVALID,
 	    "%" PRIu64 " stream%s on the old server; to turn back all the "
 	    "same, add --force",
 	    b->differ, b->differ == 1 ? " differs" : "s differ");
@@ -440,7 +440,7 @@ survey(struct back *b)
 	if (briefing_count(&b->turn.briefing, BRIEFING_OBSTACLE) == 0 ||
 	    b->options->force)
 		return ERR_OK;
-	return ctl_text_fail(ERR_INVALID,
+	return ctl_text_error(ERR_INVALID,
 	    "that stands in the way; to turn back all the same, add --force");
 }
 
@@ -475,7 +475,7 @@ run(struct back *b)
 		return e;
 	if (!has_grpc(b) && switch_has_own_port(b->turn.context.http, &s->peer,
 				b->options->conf))
-		return ctl_text_fail(ERR_INVALID,
+		return ctl_text_error(ERR_INVALID,
 		    "%s is this Rill itself; give the other server's address",
 		    b->peer);
 	b->turn.checkpoints.http = b->turn.context.http;

@@ -99,7 +99,7 @@ take_sample(struct migration *m)
 	e = migrate_source_next(source, &page);
 	if (e == ERR_OK &&
 	    switch_is_own_address(m, page->n > 0 ? page->events : NULL))
-		e = ctl_text_fail(ERR_INVALID,
+		e = ctl_text_error(ERR_INVALID,
 		    "that is this Rill's own address; give the old server's");
 	for (; e == ERR_OK; e = migrate_source_next(source, &page)) {
 		selection_filter(&m->selection, page, NULL);
@@ -123,13 +123,13 @@ check_source(struct migration *m)
 		return e;
 	/* Its positions leave no room for the event that closes this store. */
 	if (m->context.is_rill && m->options->closed)
-		return ctl_text_fail(ERR_INVALID,
+		return ctl_text_error(ERR_INVALID,
 		    "the source is a Rill, whose ACLs come along, and --closed "
 		    "would shift its positions; to let nobody in without an "
 		    "account, set \"sign_in\" to \"required\" in rill.json");
 	if (ctl_http_is_grpc(m->context.http) || m->context.is_rill)
 		return ERR_OK;
-	return ctl_text_fail(ERR_INVALID,
+	return ctl_text_error(ERR_INVALID,
 	    "HTTP does not show this server's positions; give its gRPC "
 	    "address, as in esdb://admin@old:2113.  For a version before 20, "
 	    "use `rillctl migrate --follow`");
@@ -160,19 +160,19 @@ check_store(struct migration *m)
 	    (e = fail_store(migration_find_origin(m, &origin))) != ERR_OK)
 		return e;
 	if (origin == STORE_HAS_OWN_EVENTS)
-		return ctl_text_fail(ERR_INVALID,
+		return ctl_text_error(ERR_INVALID,
 		    "this store has events of its own, so it cannot keep the "
 		    "source's positions; follow with an empty store, or add "
 		    "the "
 		    "source's events with `rillctl migrate`");
 	if (origin == STORE_HAS_OTHER)
-		return ctl_text_fail(ERR_INVALID,
+		return ctl_text_error(ERR_INVALID,
 		    "this store has events from %s that are not this "
 		    "server's, or only some of them; check the address, or "
 		    "follow with an empty store",
 		    m->checkpoint.earlier);
 	if (is_too_late_to_close(m, origin))
-		return ctl_text_fail(ERR_INVALID,
+		return ctl_text_error(ERR_INVALID,
 		    "events were copied without --closed, and their ACLs may "
 		    "admit everybody.  To let nobody in without an account, "
 		    "set \"sign_in\" to \"required\" in rill.json and restart, "
@@ -257,7 +257,7 @@ check_folder(char resolved[PATH_MAX], const char *path)
 	struct folder folder;
 
 	if (realpath(path, resolved) == NULL)
-		return ctl_text_fail(
+		return ctl_text_error(
 		    ERR_INVALID, "%s: %s", path, strerror(errno));
 	if (folder_open_running(&folder, resolved, UINT64_MAX, &error))
 		error.code = ERR_OK;
@@ -297,7 +297,7 @@ match_folder(const struct preflight *server, const char *folder)
 	migrate_source_close(&source);
 	if (e != ERR_OK || is_found || !is_past)
 		return e;
-	return ctl_text_fail(ERR_INVALID,
+	return ctl_text_error(ERR_INVALID,
 	    "%s lacks this server's first event; give the folder of the server "
 	    "at that address, or leave out --folder",
 	    folder);

@@ -161,7 +161,7 @@ give_up_waiting(struct over *o)
 {
 	print_users(o);
 	o->is_late = true;
-	return ctl_text_fail(ERR_BUSY,
+	return ctl_text_error(ERR_BUSY,
 	    "the old server is still in use; stop its writers and consumers, "
 	    "or wait longer with --timeout");
 }
@@ -309,7 +309,7 @@ settle(struct over *o)
 	}
 	if (e != ERR_OK || is_acceptable(o))
 		return e;
-	return ctl_text_fail(ERR_INVALID,
+	return ctl_text_error(ERR_INVALID,
 	    "the copy differs from the old server: see above, or accept that "
 	    "with --force");
 }
@@ -323,7 +323,7 @@ open_for_writes(struct over *o)
 	enum err e = transaction_read_end(s->store, &end);
 
 	if (e != ERR_OK)
-		return ctl_text_fail(
+		return ctl_text_error(
 		    e, "the store cannot be read: %s", err_text(e));
 	json_object_update_new(o->record,
 	    json_pack("{s:I, s:s, s:b, s:b, s:I, s:I}", "openedAt",
@@ -448,11 +448,11 @@ check_follower(const struct over *o)
 	    transaction_read(o->session->store, switch_report_get, &report);
 
 	if (e != ERR_OK)
-		return ctl_text_fail(
+		return ctl_text_error(
 		    e, "the store cannot be read: %s", err_text(e));
 	if (!report.status.is_stopped || o->session->options->force)
 		return ERR_OK;
-	return ctl_text_fail(ERR_INVALID,
+	return ctl_text_error(ERR_INVALID,
 	    "following has stopped: %s  See `rillctl switch status`",
 	    report.status.sentence);
 }

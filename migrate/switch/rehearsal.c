@@ -195,16 +195,16 @@ judge(struct rehearsal *r)
 	check_copy(r);
 	check_sidecars(r);
 	if (e != ERR_OK)
-		return ctl_text_fail(e,
+		return ctl_text_error(e,
 		    "the way back cannot be kept open; to switch without it, "
 		    "use --no-way-back");
 	if (r->options->conf->copy && r->connectors.stopped > 0)
-		return ctl_text_fail(ERR_INVALID,
+		return ctl_text_error(ERR_INVALID,
 		    "this node is a copy, and must not stop the old server's "
 		    "connectors");
 	if (r->obstacles == 0 || r->options->force)
 		return ERR_OK;
-	return ctl_text_fail(ERR_INVALID,
+	return ctl_text_error(ERR_INVALID,
 	    "the switch is blocked: see what is in the way above, or accept it "
 	    "with --force");
 }

@@ -126,12 +126,12 @@ require_master(struct switch_session *s)
 		if (view.kind == ROLE_MASTER)
 			return ERR_OK;
 		if (view.url[0] != '\0' && view.kind == ROLE_REPLICA)
-			return ctl_text_fail(ERR_NOT_MASTER,
+			return ctl_text_error(ERR_NOT_MASTER,
 			    "this node is a replica; run the command on the "
 			    "master, %s",
 			    view.url);
 		if (clock_mono_ms() >= deadline)
-			return ctl_text_fail(ERR_NOT_MASTER,
+			return ctl_text_error(ERR_NOT_MASTER,
 			    "there is no master; see `rillctl status`");
 	}
 }
@@ -144,14 +144,14 @@ take_lock(struct switch_session *s)
 	enum err e;
 
 	if ((s->lock = switch_lock_open(data)) < 0)
-		return ctl_text_fail(ERR_IO, "%s/%s: %s", data,
+		return ctl_text_error(ERR_IO, "%s/%s: %s", data,
 		    DATA_SWITCH_LOCK, strerror(errno));
 	if (s->is_service)
 		return switch_lock_is_wanted(s->lock)
 			   ? ERR_BUSY
 			   : switch_lock_try(s->lock);
 	if ((e = switch_lock_want(s->lock)) == ERR_BUSY)
-		return ctl_text_fail(
+		return ctl_text_error(
 		    e, "another `rillctl switch` is running on this node");
 	while (e == ERR_OK && (e = switch_lock_try(s->lock)) == ERR_BUSY &&
 	       clock_mono_ms() < deadline) {
@@ -177,7 +177,7 @@ refresh_state(struct switch_session *s)
 	if (e != ERR_OK)
 		return e;
 	if (strcmp(now->peer, s->state.peer) != 0 && !s->is_peer_given)
-		return ctl_text_fail(ERR_INVALID,
+		return ctl_text_error(ERR_INVALID,
 		    "another command has just changed the switch; see "
 		    "`rillctl switch status`");
 	if (now->phase != s->state.phase ||
@@ -234,7 +234,7 @@ prepare_phase(struct switch_session *s, enum switch_phase phase, json_t **login)
 	if (phase == SWITCH_NONE)
 		return ERR_OK;
 	if (phase != SWITCH_FOLLOWING && s->options->conf->copy)
-		return ctl_text_fail(ERR_INVALID, COPY_SENTENCE);
+		return ctl_text_error(ERR_INVALID, COPY_SENTENCE);
 	why = release_refuse(
 	    store_role(s->store), RELEASE_0_6, "switch from or to a server");
 	if (why != NULL) {
