@@ -173,8 +173,12 @@ comparison_report(const struct comparer *c)
 	printf("%" PRId64 " streams compared, %s%" PRIu64 " differ\n",
 	    MAX((int64_t)c->head.place.streams + c->streams_before, 0),
 	    all->is_incomplete ? "more than " : "", differ);
-	print_list(&r, LIST_APART,
-	    "not counted, since each server makes these by itself:");
+	if (print_list(&r, LIST_APART,
+		"not counted, since each server makes these by itself:") > 0 &&
+	    is_mirrored)
+		puts("Where a projection's output differs, as after it was "
+		     "deleted here, "
+		     "reset that\nprojection on the other server.");
 	print_list(&r, LIST_EXPIRED,
 	    "not counted, but readable on the other server until $maxAge has "
 	    "passed again, since their times there are new:");
