@@ -106,8 +106,9 @@ response_cache_free(struct response_cache **ap)
 static char *
 copy_bytes(char *to, struct slice from)
 {
-	if (from.n > 0)
-		memcpy(to, from.p, from.n);
+	if (from.n == 0)
+		return to; /* which may be NULL then */
+	memcpy(to, from.p, from.n);
 	return to + from.n;
 }
 
