@@ -69,12 +69,32 @@ start_group(struct open_group *g)
 		   : ERR_OK;
 }
 
+/* Whether the group was created with these settings, and still has them. */
+static bool
+is_created_as(const struct group_record *rec, const struct group_settings *s)
+{
+	const struct group_settings *has = &rec->settings;
+	unsigned int i;
+
+	for (i = 0; i < GROUP_SETTINGS; i++)
+		if (has->numbers[i] != s->numbers[i] &&
+		    (i != GROUP_RESOLVES_LINKS ||
+			s->numbers[i] != GROUP_AS_STREAM))
+			return false;
+	return rec->changes == 0 && has->strategy == s->strategy &&
+	       slice_eq(
+		   slice(has->acl, has->acl_len), slice(s->acl, s->acl_len)) &&
+	       slice_eq(group_settings_filter(has), group_settings_filter(s));
+}
+
 enum err
 lifecycle_create(struct open_group *g)
 {
 	const char *why;
 	enum err e = tbl_groups_get(g->tx, &g->key, &g->rec);
 
+	g->task->is_repeat =
+	    e == ERR_OK && is_created_as(&g->rec, &g->task->settings);
 	if (e != ERR_NO_EVENT)
 		return e == ERR_OK ? ERR_TAKEN : e;
 	if (!name_check(g->task->stream, &why) ||

@@ -224,6 +224,7 @@ task_apply(struct task *t, struct append_batch *batch, bool is_dry_run)
 	assert(
 	    !is_dry_run || t->kind == TASK_ACK || t->kind == TASK_REPOSITION);
 	t->known = 0;
+	t->is_repeat = false;
 	t->has_more = t->wakes = t->wrote_checkpoint = t->may_be_lost = false;
 	t->woken = 0;
 	if ((t->outcome = execute_task(&g)) == ERR_OK)

@@ -115,6 +115,8 @@ struct task {
 	 * if there was none, behind much that the group's filter leaves out.
 	 */
 	bool has_more;
+	bool is_repeat; /* with ERR_TAKEN: the group is as TASK_CREATE makes it
+			 */
 	uint64_t acked; /* by another node: its role_acked() afterwards */
 
 	/* For the writer. */

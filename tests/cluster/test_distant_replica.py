@@ -12,6 +12,7 @@ from lab import ClusterNode, Lab
 from long_links import DEVICE, long_links
 from members import address, await_cluster, await_stream, command, form, launch, refusal
 from netns import ip
+from node import START_SECONDS, wait_until
 from stores import MIB
 from test_security import secret
 
@@ -73,3 +74,17 @@ def test_it_serves_consumer_groups(far: ClusterNode) -> None:
     ids = fill(far.once, "orders", 2)
     assert take(far.once, "orders") == ids
     assert answer_for(far.once, "orders", ids).status == 202
+
+
+def test_a_creation_whose_reply_was_lost_is_no_conflict(far: ClusterNode) -> None:
+    """The master hears the request, but none of its packets arrive until the replica has given up on it."""
+    at_master = far.lab.master.machine.enter()
+    assert far.once.append("opens-a-connection", {}).status == 201
+    ip([f"rule add to {address(far).partition(':')[0]} blackhole pref 5"], at_master)
+    with concurrent.futures.ThreadPoolExecutor(1) as creator:
+        made = creator.submit(make, far.once, "resent")
+        try:
+            wait_until(lambda: far.role != "replica", START_SECONDS, "the replica misses its master")
+        finally:
+            ip(["rule del pref 5"], at_master)
+        made.result()

@@ -85,6 +85,7 @@ add_task_result(struct buf *b, const struct task *t, enum err outcome)
 	m.outcome = field_of_outcome(outcome);
 	m.missing = field_of_id(&t->missing);
 	m.has_more = t->has_more;
+	m.is_repeat = t->is_repeat;
 	m.wait_ms = t->wait_ms;
 	m.parked = t->parked;
 	m.acked = (int64_t)t->acked;
@@ -107,6 +108,7 @@ read_task_result(struct task *t, const Pb__Forwarded__Task *m)
 	    m->state > CONSUMER_DROPPED)
 		return false;
 	t->has_more = m->has_more;
+	t->is_repeat = m->is_repeat;
 	t->wait_ms = m->wait_ms;
 	t->parked = m->parked;
 	t->acked = (uint64_t)m->acked;

@@ -156,6 +156,16 @@ set_in_doubt(struct append *a)
 		a->is_in_doubt = true;
 }
 
+/* Whether a task has failed only because an earlier try of it has succeeded. */
+static bool
+is_done_already(const struct task *t, enum err e)
+{
+	if (t == NULL || t->next != NULL || t->outcome != e)
+		return false;
+	return (t->kind == TASK_CREATE && e == ERR_TAKEN && t->is_repeat) ||
+	       (t->kind == TASK_DELETE && e == ERR_NO_EVENT);
+}
+
 /* Try until there is a master, and until it answers. */
 static enum err
 write_in_cluster(struct store *st, const struct change *c,
@@ -173,6 +183,8 @@ write_in_cluster(struct store *st, const struct change *c,
 		e = try_once(st, c);
 		if (e == ERR_OK && (in_doubt || was_checked))
 			find_retries(st, c->appends, began);
+		if (in_doubt && is_done_already(c->tasks, e))
+			e = c->tasks->outcome = ERR_OK;
 		if (!was_not_begun(e) && (e != ERR_NOT_ACKED || !may_retry))
 			return e;
 		in_doubt = in_doubt || e == ERR_NOT_ACKED;

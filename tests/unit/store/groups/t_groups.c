@@ -657,6 +657,25 @@ who_may_do_what(void **state)
 }
 
 static void
+a_repeated_creation_is_told_from_another(void **state)
+{
+	struct fixture *f = *state;
+	struct group_json text = {.json = slice_str("{\"maxRetryCount\":3}")};
+	struct task t = {.kind = TASK_CREATE, .stream = slice_str("s")}, answer;
+
+	make(f, text.json.p);
+	assert_int_equal(group_settings_parse(&t.settings, &text), ERR_OK);
+	answer = ask(f, t);
+	assert_int_equal(answer.outcome, ERR_TAKEN);
+	assert_true(answer.is_repeat);
+	text.json = slice_str("{\"maxRetryCount\":4}");
+	assert_int_equal(group_settings_parse(&t.settings, &text), ERR_OK);
+	answer = ask(f, t);
+	assert_int_equal(answer.outcome, ERR_TAKEN);
+	assert_false(answer.is_repeat);
+}
+
+static void
 names_that_read_alike_are_told_apart(void **state)
 {
 	struct fixture *f = *state;
@@ -719,6 +738,7 @@ main(void)
 	    IN_STORE(each_message_goes_to_one_consumer),
 	    IN_STORE(what_was_acked_never_comes_again),
 	    IN_STORE(a_late_ack_counts),
+	    IN_STORE(a_repeated_creation_is_told_from_another),
 	    IN_STORE(an_ack_counts_though_the_hand_out_was_forgotten),
 	    IN_STORE(
 		an_id_ends_the_event_that_repeats_it_once_late_acks_are_over),
