@@ -168,6 +168,13 @@ store_agent_link(struct store *st)
 }
 
 bool
+store_is_current(struct store *st)
+{
+	return (st->is_adopted && !role_has_peers(st->role)) ||
+	       store_vouched(st);
+}
+
+bool
 store_is_open(struct store *st)
 {
 	return !atomic_load(&st->shut);

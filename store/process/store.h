@@ -121,6 +121,12 @@ void store_exit(struct store *, enum err);
 bool store_vouched(struct store *);
 
 /*
+ * Whether no other agent can be recovering the environment.  A lone node's
+ * agent knows that before it vouches to others, when its jobs already run.
+ */
+bool store_is_current(struct store *);
+
+/*
  * Whether this process is about to end, since the library holds one of its
  * threads.
  */

@@ -29,7 +29,7 @@ await_durable(struct store *st, const struct txn *tx, int64_t deadline)
 	    role_acked(role) == 0)
 		return ERR_OK;
 	while (role_acked(role) < tx->seen) {
-		if (env_panicked(tx->env) || !store_vouched(st))
+		if (env_panicked(tx->env) || !store_is_current(st))
 			return ERR_RECOVERY;
 		if (clock_mono_ms() >= deadline)
 			return ERR_UNAVAILABLE;
@@ -86,7 +86,7 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 		    disk_space_is_low(env))
 			e = ERR_DISK_FULL;
 		if (e == ERR_OK && kind != TXN_READ && !is_replicated &&
-		    !(env_is_sound(env) && store_vouched(st)))
+		    !(env_is_sound(env) && store_is_current(st)))
 			e = ERR_RECOVERY;
 		store_exit(st, e);
 		/* The cluster may have committed it, and failed over. */
