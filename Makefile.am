@@ -8,7 +8,7 @@ AM_CPPFLAGS = -D_GNU_SOURCE -DRILL_SYSCONFDIR='"$(rillconfdir)"' \
 AM_CFLAGS = -std=c11 $(WARN_CFLAGS) $(SAN_CFLAGS) -pthread \
 	$(LIBCURL_CFLAGS) $(JANSSON_CFLAGS) $(NETTLE_CFLAGS) $(NGHTTP2_CFLAGS) \
 	$(PCRE2_CFLAGS) $(PROTOBUF_CFLAGS) $(UUID_CFLAGS) $(UV_CFLAGS) $(XML_CFLAGS) \
-	$(OPENSSL_CFLAGS) $(SYSTEMD_CFLAGS) $(YAML_CFLAGS) $(ZLIB_CFLAGS) \
+	$(OPENSSL_CFLAGS) $(YAML_CFLAGS) $(ZLIB_CFLAGS) \
 	$(ZSTD_CFLAGS) $(CJOSE_CFLAGS) $(LIBPQ_CFLAGS) $(LIBRDKAFKA_CFLAGS) \
 	$(agent_cflags)
 # Lazy binding would save the vector registers on the stack, and with them any password that
@@ -26,7 +26,7 @@ EXTRA_DIST = LICENSE autogen.sh .ci .github .clang-format .editorconfig .dockeri
 noinst_LIBRARIES = lib/libbase.a
 include lib/files.am
 lib_libbase_a_SOURCES = $(lib_files)
-base_libs = lib/libbase.a $(NETTLE_LIBS) $(SYSTEMD_LIBS)
+base_libs = lib/libbase.a $(NETTLE_LIBS)
 
 dist_man_MANS = lib/config/rill.json.5
 EXTRA_DIST += lib/config/rill.json

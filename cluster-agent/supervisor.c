@@ -9,7 +9,6 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <sysexits.h>
-#include <systemd/sd-daemon.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -22,6 +21,7 @@
 #include "lib/files/ballast.h"
 #include "lib/logging/log.h"
 #include "lib/spawn.h"
+#include "lib/systemd.h"
 #include "store/process/custody.h"
 
 #define FIRST_PAUSE_MS 100
@@ -125,7 +125,7 @@ notify_systemd(struct supervisor *s)
 	else
 		status = "Recovering the store";
 	if (s->status == NULL || strcmp(status, s->status) != 0)
-		sd_notifyf(0, "READY=1\nSTATUS=%s", status);
+		systemd_notify("READY=1\nSTATUS=%s", status);
 	s->status = status;
 }
 

@@ -7,7 +7,6 @@
 #include <sys/param.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
-#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #include "connector/node.h"
@@ -22,6 +21,7 @@
 #include "lib/logging/log.h"
 #include "lib/net/unix_socket.h"
 #include "lib/spawn.h"
+#include "lib/systemd.h"
 #include "store/connectors/connector.h"
 #include "store/connectors/settings.h"
 
@@ -308,7 +308,8 @@ supervisor_serve(struct node *n, const char *config_path)
 		    n->conf->data);
 		return EXIT_FAILURE;
 	}
-	sd_notify(1, "READY=1");
+	systemd_notify("READY=1");
+	unsetenv("NOTIFY_SOCKET"); /* children do not speak for the service */
 	while (!a.is_stopping || a.processes != NULL)
 		take_turn(&a);
 	node_call_fini(&a.poll);

@@ -5,13 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #include "gateway/gateway.h"
 #include "gateway/listen_socket.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/systemd.h"
 
 #define BACKLOG    4096
 #define RELEASE_MS 5000 /* for systemd to close a socket that was dropped */
@@ -36,15 +36,14 @@ print_store_name(char out[ENDPOINT_TEXT_SIZE], const struct endpoint *at)
 static void
 add_to_store(int fd, const struct endpoint *at)
 {
-	char name[ENDPOINT_TEXT_SIZE], message[ENDPOINT_TEXT_SIZE + 32];
-	int r;
+	char name[ENDPOINT_TEXT_SIZE];
+	int error;
 
 	print_store_name(name, at);
-	snprintf(message, sizeof(message), "FDSTORE=1\nFDNAME=%s", name);
-	if ((r = sd_pid_notify_with_fds(0, 0, message, &fd, 1)) < 0)
+	if ((error = systemd_store_fd(fd, name)) != 0)
 		log_warn("listen",
 		    "systemd cannot keep port %u open during a restart: %s",
-		    at->port, strerror(-r));
+		    at->port, strerror(error));
 }
 
 static void
@@ -54,10 +53,20 @@ drop_inherited(int fd, const struct endpoint *at)
 
 	close(fd);
 	print_store_name(text, at);
-	sd_notifyf(0, "FDSTOREREMOVE=1\nFDNAME=%s", text);
+	systemd_notify("FDSTOREREMOVE=1\nFDNAME=%s", text);
 	endpoint_print(text, at);
 	log_info("listen",
 	    "closed the inherited socket %s, which no option names", text);
+}
+
+static bool
+has_option(int fd, int option, int expected)
+{
+	int value = 0;
+	socklen_t size = sizeof(value);
+
+	return getsockopt(fd, SOL_SOCKET, option, &value, &size) == 0 &&
+	       value == expected;
 }
 
 /* False: it is not a listening TCP socket. */
@@ -67,8 +76,10 @@ get_endpoint(int fd, struct endpoint *at)
 	struct sockaddr_storage s = {0};
 	socklen_t size = sizeof(s);
 
-	if (sd_is_socket_inet(fd, AF_UNSPEC, SOCK_STREAM, 1, 0) <= 0 ||
-	    getsockname(fd, (struct sockaddr *)&s, &size) != 0)
+	if (!has_option(fd, SO_TYPE, SOCK_STREAM) ||
+	    !has_option(fd, SO_ACCEPTCONN, 1) ||
+	    getsockname(fd, (struct sockaddr *)&s, &size) != 0 ||
+	    (s.ss_family != AF_INET && s.ss_family != AF_INET6))
 		return false;
 	*at = endpoint_of(&s);
 	return true;
@@ -172,14 +183,14 @@ listen_socket_open_all(struct gateway *g, uv_connection_cb on_connection)
 {
 	const struct options *o = g->options;
 	struct port_socket *sockets = xcalloc(o->nports, sizeof(*sockets));
-	int count = sd_listen_fds(1), n, error;
+	int count = systemd_take_fds(), n, error;
 	bool ok = true;
 	size_t i;
 
 	for (i = 0; i < o->nports; i++)
 		sockets[i].inherited = -1;
 	for (n = 0; n < count; n++)
-		assign_inherited(SD_LISTEN_FDS_START + n, o, sockets);
+		assign_inherited(SYSTEMD_FIRST_FD + n, o, sockets);
 	for (i = 0; i < o->nports && ok; i++) {
 		uv_tcp_init(&g->loop, &g->listeners[i]);
 		g->listeners[i].data = g;
@@ -190,6 +201,6 @@ listen_socket_open_all(struct gateway *g, uv_connection_cb on_connection)
 	}
 	free(sockets);
 	if (ok)
-		sd_notify(0, "READY=1");
+		systemd_notify("READY=1");
 	return ok;
 }

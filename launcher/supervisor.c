@@ -7,7 +7,6 @@
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
-#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #include "launcher/arena.h"
@@ -26,6 +25,7 @@
 #include "lib/files/files.h"
 #include "lib/memory_limit.h"
 #include "lib/spawn.h"
+#include "lib/systemd.h"
 
 #define TICK_MS       100
 #define QUICK_TICK_MS 5 /* while starting or stopping */
@@ -368,7 +368,7 @@ watch_programs(struct supervisor *s)
 
 	health_listen(s->health);
 	banner_print(s->plan);
-	sd_notify(0, "READY=1");
+	systemd_notify("READY=1");
 	while (keeps_running(s)) {
 		restore_workers(s);
 		restore_sidecar(&s->children[PROJECTOR]);
@@ -453,7 +453,7 @@ stop_lighttpd(struct supervisor *s)
 static void
 stop_programs(struct supervisor *s)
 {
-	sd_notify(0, "STOPPING=1");
+	systemd_notify("STOPPING=1");
 	child_signal(&s->children[PROJECTOR], SIGTERM);
 	child_signal(&s->children[CONNECTOR], SIGTERM);
 	await_exit(s, &s->children[PROJECTOR]);
@@ -499,7 +499,7 @@ await_move(struct supervisor *s)
 		s->has_failed = !move_copy_advance(&copy);
 		start_agent_when_due(s);
 		restore_workers(s);
-		sd_notify(0, "EXTEND_TIMEOUT_USEC=60000000");
+		systemd_notify("EXTEND_TIMEOUT_USEC=60000000");
 		await_events(s, TICK_MS);
 	}
 	if (s->is_stopping && copy.step != COPY_IDLE)

@@ -2,15 +2,16 @@
 
 #include <fcntl.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
-#include <systemd/sd-id128.h>
 #include <unistd.h>
 
 #include "cluster-agent/raft/log_witness.h"
 #include "lib/alloc.h"
 #include "lib/be.h"
 #include "lib/files/data_folder.h"
+#include "lib/guid.h"
 
 #define AT_INDEX  8
 #define AT_COMMIT 16
@@ -20,9 +21,16 @@
 uint64_t
 log_witness_boot(void)
 {
-	sd_id128_t id;
+	FILE *file = fopen("/proc/sys/kernel/random/boot_id", "re");
+	char text[GUID_TEXT_LEN];
+	struct guid id;
+	size_t n;
 
-	return sd_id128_get_boot(&id) < 0 ? 0 : be_get64(id.bytes);
+	if (file == NULL)
+		return 0;
+	n = fread(text, 1, sizeof(text), file);
+	fclose(file);
+	return guid_parse(&id, slice(text, n)) ? be_get64(id.b) : 0;
 }
 
 struct log_witness

@@ -9,7 +9,6 @@
 #include <sys/file.h>
 #include <sys/param.h>
 #include <sys/resource.h>
-#include <systemd/sd-daemon.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -40,6 +39,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/logging/log.h"
+#include "lib/systemd.h"
 #include "lib/thread.h"
 #include "store/accounts/own_event.h"
 #include "store/accounts/users.h"
@@ -409,7 +409,7 @@ serve_until_signal(struct worker *w, int listen_fd)
 	if (e == ERR_OK) {
 		log_info("worker", "serving with %u threads",
 		    w->server.conf->threads);
-		sd_notify(0, "READY=1");
+		systemd_notify("READY=1");
 		await_signal(w);
 	}
 	atomic_store(&w->server.stopping, true);

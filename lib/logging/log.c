@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #include "lib/clock.h"
@@ -113,8 +112,8 @@ log_about(const char *request_id, const char *trace_id)
 void
 log_print(int fd, const struct log_line *r)
 {
-	static const char *const priorities[] = {
-	    SD_DEBUG, SD_INFO, SD_WARNING, SD_ERR};
+	/* Those of syslog(3), as the journal reads them: see sd-daemon(3). */
+	static const char *const priorities[] = {"<7>", "<6>", "<4>", "<3>"};
 	char line[LOG_LINE_SIZE];
 	size_t n = 0;
 
