@@ -68,8 +68,8 @@ bootstrap() { # RELEASE FOLDER MIRROR OPTION...
 }
 
 # LINK then leads to it.
-make_base() { # RELEASE LINK [PACKAGE...]
-    local release=$1 link=$2 mirror options key base lock
+make_base() { # RELEASE LINK [PACKAGE|--OPTION of mmdebstrap]...
+    local release=$1 link=$2 mirror options word key base lock
     shift 2
     ((EUID == 0)) || machine_fail "only root can make a Debian"
     command -v mmdebstrap >/dev/null || machine_fail "mmdebstrap is missing"
@@ -77,7 +77,11 @@ make_base() { # RELEASE LINK [PACKAGE...]
     [[ -n $mirror ]] || machine_fail "apt knows no mirror of Debian"
     mapfile -t options < <(list_apt_options)
     options=(--variant=minbase --mode=root --dpkgopt=force-unsafe-io
-        "${options[@]/#/--aptopt=}" "${@/#/--include=}")
+        "${options[@]/#/--aptopt=}")
+    for word; do
+        [[ $word == --* ]] || word=--include=$word
+        options+=("$word")
+    done
     key=$({ echo "$mirror ${options[*]}" && print_release_file "$mirror" "$release"; } |
         sha256sum) || machine_fail "$mirror has no $release"
     base=${RILL_ROOTS:-${link%/*}}/$release-${key::16}
