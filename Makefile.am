@@ -239,7 +239,7 @@ deb: distdir
 	$(MKDIR_P) deb
 	mv $(distdir) deb
 	cd deb/$(distdir) && dpkg-buildpackage -us -uc -b $(deb_profiles)
-	rm -rf dist
+	rm -f dist/*.deb
 	$(MKDIR_P) dist
 	cp deb/*.deb dist
 	@$(srcdir)/debian/make-repository dist
@@ -247,7 +247,7 @@ if !HAVE_RAFT
 	@echo 'make deb: configured without libraft, so these packages run single nodes only' >&2
 endif
 clean-local:
-	rm -rf deb .pycache
+	rm -rf bundle deb .pycache
 distclean-local:
 	rm -rf dist release
 EXTRA_DIST += debian/changelog debian/control debian/copyright debian/make-repository \
