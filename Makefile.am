@@ -28,6 +28,14 @@ include lib/files.am
 lib_libbase_a_SOURCES = $(lib_files)
 base_libs = lib/libbase.a $(NETTLE_LIBS)
 
+lib/paths.inc: Makefile
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && printf '#define RILL_%s "%s"\n' \
+	    BINDIR '$(bindir)' SBINDIR '$(sbindir)' LIBEXECDIR '$(rillexecdir)' \
+	    DATADIR '$(pkgdatadir)' LIGHTTPD '$(LIGHTTPD)' >$@
+lib/program_path.$(OBJEXT) launcher/plan.$(OBJEXT): lib/paths.inc
+BUILT_SOURCES += lib/paths.inc
+CLEANFILES += lib/paths.inc
+
 dist_man_MANS = lib/config/rill.json.5
 EXTRA_DIST += lib/config/rill.json
 
@@ -170,13 +178,11 @@ launcher_rill_LDADD = migrate/libmigrate.a store/librill.a $(base_libs) $(JANSSO
 EXTRA_launcher_rill_DEPENDENCIES = launcher/srcdir
 launcher/srcdir: Makefile
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && printf %s "$$(realpath $(top_srcdir))" >$@
-launcher/paths.inc: Makefile
-	$(AM_V_GEN)$(MKDIR_P) $(@D) && printf '#define RILL_%s "%s"\n' \
-	    BINDIR '$(bindir)' SBINDIR '$(sbindir)' LIBEXECDIR '$(rillexecdir)' \
-	    DATADIR '$(pkgdatadir)' LIGHTTPD '$(LIGHTTPD)' >$@
-launcher/plan.$(OBJEXT): launcher/paths.inc
-BUILT_SOURCES += launcher/paths.inc
-CLEANFILES += launcher/srcdir launcher/paths.inc
+CLEANFILES += launcher/srcdir
+
+rillexec_PROGRAMS += launcher/rill-tether
+launcher_rill_tether_SOURCES = $(tether_files)
+launcher_rill_tether_LDADD = $(base_libs)
 
 dist_man_MANS += launcher/rill.1
 

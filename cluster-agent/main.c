@@ -15,6 +15,7 @@
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
 #include "lib/option.h"
+#include "lib/program_path.h"
 #include "store/maintenance/continuous_backup/repository.h"
 
 static const char usage[] =
@@ -94,6 +95,7 @@ main(int argc, char **argv)
 	int c;
 
 	alloc_prepare();
+	program_path_init(PROGRAM_AGENT);
 	log_init("rill-agent", LOG_LEVEL_INFO);
 	while ((c = getopt_long(argc, argv, "", options, NULL)) != -1)
 		switch (c) {

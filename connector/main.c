@@ -7,7 +7,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sysexits.h>
 
@@ -17,6 +16,7 @@
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
 #include "lib/option.h"
+#include "lib/program_path.h"
 
 #define PROGRAM "rill-connector"
 
@@ -105,9 +105,9 @@ main(int argc, char **argv)
 	struct conf *conf;
 	int status;
 
+	program_path_init(PROGRAM_CONNECTOR);
 	log_init(PROGRAM, LOG_LEVEL_INFO);
 	o = read_options(argc, argv);
-	prctl(PR_SET_NAME, PROGRAM); /* or it would be "exe" */
 	setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0}); /* it holds secrets */
 	signal(SIGPIPE, SIG_IGN);
 	if (conf_read(&conf, conf_path(o.config), why) != ERR_OK) {

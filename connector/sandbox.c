@@ -3,16 +3,13 @@
 #include <assert.h>
 #include <jansson.h>
 #include <signal.h>
-#include <string.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "connector/sandbox.h"
-#include "lib/array_size.h"
 #include "lib/spawn.h"
 
-#define MAX_MEMORY    ((rlim_t)768 << 20)
+#define MAX_MEMORY    ((uint64_t)768 << 20)
 #define MAX_ARGUMENTS 16
 
 static const char program[] = {
@@ -22,13 +19,6 @@ static const char program[] = {
 static const char rules_text[] = {
 #include "connector/sandbox_rules.inc"
     '\0'};
-
-/* By the names of prlimit(1). */
-static const struct {
-	const char *name;
-	unsigned int resource;
-} limits[] = {{"nofile", RLIMIT_NOFILE}, {"nproc", RLIMIT_NPROC},
-    {"fsize", RLIMIT_FSIZE}, {"core", RLIMIT_CORE}};
 
 /* An array of texts, which is never freed. */
 static const json_t *
@@ -81,18 +71,6 @@ sandbox_start(int socket, size_t attempt)
 	_exit(SPAWN_FAILED);
 }
 
-static bool
-zero_limit(pid_t pid, const char *name)
-{
-	size_t i = 0;
-
-	while (i < ARRAY_SIZE(limits) - 1 && strcmp(limits[i].name, name) != 0)
-		i++;
-	assert(strcmp(limits[i].name, name) == 0);
-	return prlimit(pid, limits[i].resource, &(struct rlimit){0, 0}, NULL) ==
-	       0;
-}
-
 bool
 sandbox_confine(pid_t pid)
 {
@@ -100,8 +78,7 @@ sandbox_confine(pid_t pid)
 	size_t i;
 
 	json_array_foreach(find_rule("zeroLimits"), i, name)
-		if (!zero_limit(pid, json_string_value(name)))
+		if (!spawn_limit(pid, json_string_value(name), 0))
 			return false;
-	return prlimit(pid, RLIMIT_DATA,
-		   &(struct rlimit){MAX_MEMORY, MAX_MEMORY}, NULL) == 0;
+	return spawn_limit(pid, "data", MAX_MEMORY);
 }

@@ -20,6 +20,7 @@
 #include "lib/json/object.h"
 #include "lib/logging/log.h"
 #include "lib/net/unix_socket.h"
+#include "lib/program_path.h"
 #include "lib/spawn.h"
 #include "lib/systemd.h"
 #include "store/connectors/connector.h"
@@ -66,7 +67,7 @@ start_runner(const struct assignments *a, const char *id, bool is_rebuild,
 	    id != NULL ? "--run" : "--test", id,
 	    is_rebuild ? "--rebuild" : NULL, NULL};
 	const pid_t pid =
-	    spawn_program(&(struct spawn){.path = "/proc/self/exe",
+	    spawn_program(&(struct spawn){.path = program_path_self(),
 			      .arguments = arguments,
 			      .input = id == NULL ? connection : 0,
 			      .closes_others = true},

@@ -8,6 +8,7 @@
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
+#include "lib/program_path.h"
 
 /* tls_context_new() reports a file that cannot be read. */
 static void
@@ -50,6 +51,7 @@ main(int argc, char **argv)
 	int status;
 
 	alloc_prepare();
+	program_path_init(PROGRAM_GATEWAY);
 	log_init("rill-gateway", LOG_LEVEL_INFO);
 	status = run_action(options_read(&o, argc, argv), &o);
 	options_fini(&o);

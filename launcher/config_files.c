@@ -191,7 +191,7 @@ write_lighttpd_config(struct plan *p)
 	const char *text = arena_read_file(p->programs.lighttpd_template).p;
 
 	if (!replace_link(
-		p->programs.worker_script, arena_printf("%s/worker", p->run)))
+		p->programs.tether, arena_printf("%s/worker", p->run)))
 		console_die("cannot create a link in %s: %m", p->run);
 	if (p->is_make_run)
 		p->error_log = arena_printf("%s/lighttpd.log", p->run);

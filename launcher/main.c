@@ -27,6 +27,7 @@
 #include "lib/config/text.h"
 #include "lib/json/object.h"
 #include "lib/net/address.h"
+#include "lib/program_path.h"
 
 static void
 refuse_port(
@@ -181,6 +182,7 @@ main(int argc, char **argv)
 	signal(SIGPIPE, SIG_IGN);
 	umask(077);
 
+	program_path_init(PROGRAM_RILL);
 	command_line_read(&plan, &overrides, argv + (argc > 0));
 	plan.is_in_terminal = isatty(STDIN_FILENO);
 	if (plan.given_config != NULL)

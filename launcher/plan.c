@@ -1,15 +1,12 @@
 #include "config.h"
 
 #include <ctype.h>
-#include <libgen.h>
-#include <limits.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "launcher/arena.h"
 #include "launcher/console.h"
 #include "launcher/network.h"
-#include "launcher/paths.inc"
 #include "launcher/plan.h"
 #include "launcher/settings/sources.h"
 #include "lib/config/conf.h"
@@ -17,6 +14,8 @@
 #include "lib/config/text.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/paths.inc"
+#include "lib/program_path.h"
 
 static const char *
 search_path(const char *name)
@@ -35,18 +34,37 @@ search_path(const char *name)
 	return NULL;
 }
 
-/* There "srcdir" beside rill names the source folder.  NULL: installed. */
+/* Frees the path. */
 static const char *
-find_build_folder(void)
+move_to_arena(char *path)
 {
-	char self[PATH_MAX] = "", *folder;
+	const char *kept = arena_printf("%s", path);
 
-	if (readlink("/proc/self/exe", self, sizeof(self) - 1) < 0)
-		return NULL;
-	folder = dirname(self);
-	if (access(arena_printf("%s/srcdir", folder), F_OK) != 0)
-		return NULL;
-	return arena_printf("%s", dirname(folder));
+	free(path);
+	return kept;
+}
+
+/* In a build folder, the file "srcdir" beside rill names the source folder. */
+static const char *
+find_shared_files(void)
+{
+	const char *build = program_path_build();
+
+	if (build == NULL)
+		return move_to_arena(program_path_installed(RILL_DATADIR));
+	return arena_read_file(arena_printf("%s/launcher/srcdir", build)).p;
+}
+
+/* The one that a build was configured with, or that came with this tree. */
+static const char *
+find_lighttpd(void)
+{
+	const char *path = program_path_build() != NULL
+			       ? RILL_LIGHTTPD
+			       : move_to_arena(program_path_installed(
+				     RILL_SBINDIR "/lighttpd"));
+
+	return access(path, X_OK) == 0 ? path : search_path("lighttpd");
 }
 
 static void
@@ -59,27 +77,14 @@ require_program(const char *path)
 void
 plan_find_programs(struct programs *p)
 {
-	const char *build = find_build_folder(), *share = RILL_DATADIR;
+	const char *share = find_shared_files();
 
-	*p = (struct programs){.agent = RILL_SBINDIR "/rill-agent",
-	    .gateway = RILL_SBINDIR "/rill-gateway",
-	    .connector = RILL_SBINDIR "/rill-connector",
-	    .worker = RILL_LIBEXECDIR "/rill.fcgi",
-	    .worker_script = RILL_LIBEXECDIR "/worker.sh",
-	    .rillctl = RILL_BINDIR "/rillctl",
-	    .lighttpd = RILL_LIGHTTPD};
-	if (build != NULL) {
-		share =
-		    arena_read_file(arena_printf("%s/launcher/srcdir", build))
-			.p;
-		p->agent = arena_printf("%s/cluster-agent/rill-agent", build);
-		p->gateway = arena_printf("%s/gateway/rill-gateway", build);
-		p->connector =
-		    arena_printf("%s/connector/rill-connector", build);
-		p->worker = arena_printf("%s/fcgi/rill.fcgi", build);
-		p->worker_script = arena_printf("%s/www/worker.sh", share);
-		p->rillctl = arena_printf("%s/store/rillctl", build);
-	}
+	p->agent = move_to_arena(program_path_of(PROGRAM_AGENT));
+	p->connector = move_to_arena(program_path_of(PROGRAM_CONNECTOR));
+	p->gateway = move_to_arena(program_path_of(PROGRAM_GATEWAY));
+	p->rillctl = move_to_arena(program_path_of(PROGRAM_RILLCTL));
+	p->tether = move_to_arena(program_path_of(PROGRAM_TETHER));
+	p->worker = move_to_arena(program_path_of(PROGRAM_WORKER));
 	p->lighttpd_template = arena_printf("%s/www/lighttpd.conf.in", share);
 	p->web = arena_printf("%s/www/web", share);
 	p->projector = arena_printf("%s/projector/rill-projector.mjs", share);
@@ -87,14 +92,16 @@ plan_find_programs(struct programs *p)
 		p->projector = NULL;
 	if ((p->nodejs = search_path("nodejs")) == NULL)
 		p->nodejs = search_path("node");
-	if (build == NULL || access(p->lighttpd, X_OK) != 0)
-		p->lighttpd = search_path("lighttpd");
-	if (p->lighttpd == NULL)
+	if ((p->lighttpd = find_lighttpd()) == NULL)
 		console_die("lighttpd is missing; install it with: sudo apt "
 			    "install lighttpd");
 	require_program(p->agent);
 	require_program(p->gateway);
 	require_program(p->worker);
+	require_program(p->tether);
+	/* The projector cannot tell from its source where the build is. */
+	if (program_path_build() != NULL)
+		setenv("RILL_TETHER", p->tether, 1);
 }
 
 void

@@ -21,7 +21,7 @@
 
 /* Absolute paths: a child is started without searching $PATH. */
 struct programs {
-	const char *agent, *gateway, *worker, *worker_script, *rillctl;
+	const char *agent, *gateway, *worker, *tether, *rillctl;
 	const char *connector;
 	const char *lighttpd, *lighttpd_template, *web;
 	const char *projector, *nodejs; /* NULL: not installed */

@@ -262,7 +262,7 @@ has_orphaned_worker(pid_t lighttpd)
 }
 
 /*
- * lighttpd replaces a killed worker.sh only if nobody listens on its socket,
+ * lighttpd replaces a killed rill-tether only if nobody listens on its socket,
  * and the worker does until it has exited.  After that it takes SIGUSR1, which
  * would kill a lighttpd that has only just started.
  */
@@ -282,7 +282,7 @@ restore_workers(struct supervisor *s)
 		   now >= s->reloading_until &&
 		   !has_orphaned_worker(lighttpd->pid)) {
 		console_warn(
-		    "a worker.sh exited unexpectedly; restarting lighttpd");
+		    "a rill-tether exited unexpectedly; restarting lighttpd");
 		child_signal(lighttpd, SIGUSR1);
 		s->reloading_until = now + RELOAD_MS;
 	}

@@ -6,10 +6,13 @@
 #include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "lib/array_size.h"
 #include "lib/spawn.h"
 
 pid_t
@@ -19,13 +22,18 @@ spawn_fork(int death_signal)
 	pid_t pid;
 
 	fflush(stdout);
-	if ((pid = fork()) != 0 || death_signal == 0)
-		return pid;
+	if ((pid = fork()) == 0 && death_signal != 0 &&
+	    !spawn_tie(parent, death_signal))
+		_exit(SPAWN_FAILED);
+	return pid;
+}
+
+bool
+spawn_tie(pid_t parent, int death_signal)
+{
 	prctl(PR_SET_PDEATHSIG, death_signal);
 	/* The parent may have died before the kernel was told to watch it. */
-	if (getppid() != parent)
-		_exit(SPAWN_FAILED);
-	return 0;
+	return getppid() == parent;
 }
 
 /* dup2(2) leaves FD_CLOEXEC set if the descriptor has its number already. */
@@ -67,6 +75,25 @@ spawn_program(const struct spawn *s, int death_signal)
 		return pid;
 	spawn_exec(s);
 	_exit(SPAWN_FAILED);
+}
+
+bool
+spawn_limit(pid_t pid, const char *resource, uint64_t limit)
+{
+	static const struct {
+		const char *name;
+		unsigned int number;
+	} known[] = {{"core", RLIMIT_CORE}, {"data", RLIMIT_DATA},
+	    {"fsize", RLIMIT_FSIZE}, {"nofile", RLIMIT_NOFILE},
+	    {"nproc", RLIMIT_NPROC}};
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(known); i++)
+		if (strcmp(known[i].name, resource) == 0)
+			return prlimit(pid, known[i].number,
+				   &(struct rlimit){limit, limit}, NULL) == 0;
+	errno = EINVAL;
+	return false;
 }
 
 int

@@ -8,6 +8,7 @@
 #define LIB_SPAWN_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 #define SPAWN_FAILED 127  /* as an exit status: it could not be run */
@@ -19,6 +20,9 @@
  * process with threads may call only what is async-signal-safe.
  */
 pid_t spawn_fork(int death_signal);
+
+/* In a child: ask for that signal.  False: the parent has ended already. */
+bool spawn_tie(pid_t parent, int death_signal);
 
 struct spawn {
 	const char *path;               /* without a slash, $PATH is searched */
@@ -36,6 +40,12 @@ void spawn_exec(const struct spawn *);
 
 /* Both of the above.  -1: there is no child, and errno says why. */
 pid_t spawn_program(const struct spawn *, int death_signal);
+
+/*
+ * Set both limits of a process for "core", "data", "fsize", "nofile" or
+ * "nproc"; see prlimit(2).  False: errno says why, EINVAL for another name.
+ */
+bool spawn_limit(pid_t, const char *resource, uint64_t limit);
 
 /* Wait for a child's end; returns its status as waitpid(2) gives it, or -1. */
 int spawn_wait(pid_t);

@@ -14,6 +14,7 @@
 #include "lib/files/owner.h"
 #include "lib/logging/log.h"
 #include "lib/memory_limit.h"
+#include "lib/program_path.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/local_node.h"
 #include "rillctl/client/remote.h"
@@ -210,6 +211,7 @@ main(int argc, char **argv)
 	const struct ctl_command *c, *first;
 	struct ctl_args args;
 
+	program_path_init(PROGRAM_RILLCTL);
 	log_init("rillctl", LOG_LEVEL_WARN);
 	if (!ctl_args_read(&args, argc, argv))
 		return refuse_usage(NULL, false);

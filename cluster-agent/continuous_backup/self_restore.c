@@ -19,6 +19,7 @@
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/logging/log.h"
+#include "lib/program_path.h"
 #include "lib/spawn.h"
 #include "store/audit/record.h"
 #include "store/audit/spool.h"
@@ -53,7 +54,7 @@ start_child(struct self_restore *s)
 	s->child =
 	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0
 		? -1
-		: spawn_program(&(struct spawn){.path = "/proc/self/exe",
+		: spawn_program(&(struct spawn){.path = program_path_self(),
 				    .arguments = arguments,
 				    .output = ends[1],
 				    .closes_others = true},
@@ -111,7 +112,7 @@ self_restore_poll(struct self_restore *s)
 	else if (WEXITSTATUS(status) == EX_CONFIG)
 		s->state = SELF_RESTORE_REFUSED;
 	else if (WEXITSTATUS(status) == SPAWN_FAILED)
-		blame(s, "cannot be started", "/proc/self/exe does not run");
+		blame(s, "cannot be started", "rill-agent does not run");
 }
 
 /* A files_filter_f. */

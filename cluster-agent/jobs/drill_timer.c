@@ -14,6 +14,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
+#include "lib/program_path.h"
 #include "lib/spawn.h"
 #include "store/maintenance/scratch/drill.h"
 #include "store/maintenance/scratch/scratch_store.h"
@@ -84,7 +85,7 @@ run_drill(struct background_job *job, struct timer *t)
 	static const char *const arguments[] = {"rill-agent", "--drill", NULL};
 	const struct conf *conf = ((const struct agent *)job->arg)->conf;
 	const pid_t child =
-	    spawn_program(&(struct spawn){.path = "/proc/self/exe",
+	    spawn_program(&(struct spawn){.path = program_path_self(),
 			      .arguments = arguments,
 			      .closes_others = true},
 		SIGKILL);

@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -22,6 +21,7 @@
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/logging/log.h"
+#include "lib/program_path.h"
 #include "lib/spawn.h"
 #include "store/process/switch_status.h"
 #include "store/process/background_job.h"
@@ -68,27 +68,6 @@ struct child {
 	char complaint[SWITCH_SENTENCE_SIZE]; /* its last one */
 };
 
-/* In a build, or as it is installed.  The caller frees the path. */
-static char *
-find_rillctl(void)
-{
-	static const char *const places[] = {"../store", "../bin", "."};
-	char self[PATH_MAX] = "", *path;
-	const char *folder;
-	size_t i;
-
-	if (readlink("/proc/self/exe", self, sizeof(self) - 1) < 0)
-		return xstrdup("rillctl");
-	folder = dirname(self);
-	for (i = 0; i < ARRAY_SIZE(places); i++) {
-		path = xasprintf("%s/%s/rillctl", folder, places[i]);
-		if (access(path, X_OK) == 0)
-			return path;
-		free(path);
-	}
-	return xstrdup("rillctl");
-}
-
 /* Returns 0 or an errno. */
 static int
 start_child(struct child *c, const struct conf *conf)
@@ -101,7 +80,7 @@ start_child(struct child *c, const struct conf *conf)
 	if (pipe2(ends, O_CLOEXEC) != 0)
 		return errno;
 	fcntl(ends[0], F_SETFL, O_NONBLOCK);
-	path = find_rillctl();
+	path = program_path_of(PROGRAM_RILLCTL);
 	c->output = ends[0];
 	c->pid = spawn_program(&(struct spawn){.path = path,
 				   .arguments = arguments,

@@ -21,6 +21,7 @@
 #include "lib/logging/log.h"
 #include "lib/net/unix_socket.h"
 #include "lib/option.h"
+#include "lib/program_path.h"
 
 #define KILLED_BY 128 /* plus the signal, as shells report it */
 
@@ -129,7 +130,7 @@ read_conf(struct conf **conf, const char *path)
 	return ERR_OK;
 }
 
-/* For www/worker.sh, which does not know the log's format. */
+/* For rill-tether, which does not know the log's format. */
 static void
 report_predecessor(void)
 {
@@ -182,6 +183,7 @@ main(int argc, char **argv)
 	int c;
 
 	alloc_prepare();
+	program_path_init(PROGRAM_WORKER);
 	log_init("rill.fcgi", LOG_LEVEL_INFO);
 	while ((c = getopt_long(argc, argv, "", options, NULL)) != -1)
 		switch (c) {

@@ -4,6 +4,7 @@
 import { execFile, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import { Batch } from "./batch.mjs";
@@ -38,6 +39,8 @@ const REALM_BYTES = 64 << 10; // what a closed realm counts towards them
 
 const PROGRAM = fileURLToPath(new URL("sandbox.mjs", import.meta.url));
 const FOLDER = fileURLToPath(new URL(".", import.meta.url));
+// It does what Node.js cannot do to a child.  `make install` changes this path, and a build elsewhere sets the variable.
+const TETHER = process.env.RILL_TETHER || join(FOLDER, "../../launcher/rill-tether");
 
 /** The source has used more than it may: nobody knows with which event. */
 export class Exhausted extends Error {}
@@ -64,9 +67,9 @@ function permissions() {
  * @param {number} pid @returns {Promise<void>}
  */
 function confine(pid) {
-  const limits = [...SANDBOX.zeroLimits.map((name) => `--${name}=0`), `--data=${MAX_DATA}`];
+  const limits = [...SANDBOX.zeroLimits.map((name) => `${name}=0`), `data=${MAX_DATA}`];
   return new Promise((resolve, reject) => {
-    execFile("prlimit", ["--pid", String(pid), ...limits], (error) => (error ? reject(error) : resolve()));
+    execFile(TETHER, ["--limit", String(pid), ...limits], (error) => (error ? reject(error) : resolve()));
   });
 }
 
@@ -104,7 +107,7 @@ export class SandboxProcess {
   /** @param {number} semiSpaceMb the limit of V8's young generation, which trades memory for speed */
   constructor(semiSpaceMb = 1) {
     const node = [...permissions(), ...SANDBOX.flags, "--no-flush-bytecode", `--max-semi-space-size=${semiSpaceMb}`, ...SMALL, PROGRAM];
-    this.#child = spawn("setpriv", ["--no-new-privs", "--pdeathsig", "KILL", process.execPath, ...node],
+    this.#child = spawn(TETHER, ["--sandbox", String(process.pid), process.execPath, ...node],
       { cwd: "/", env: { UV_THREADPOOL_SIZE: "1" }, stdio: ["pipe", "pipe", "ignore"] });
     // Only the watchdog keeps the projector alive, while a reply is due.
     for (const handle of /** @type {any[]} */ ([this.#child, this.#child.stdin, this.#child.stdout])) handle?.unref();

@@ -19,6 +19,7 @@
 #include "lib/files/node_folder.h"
 #include "lib/files/owner.h"
 #include "lib/node_client/address.h"
+#include "lib/program_path.h"
 #include "lib/shell_word.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/local_node.h"
@@ -205,15 +206,9 @@ find_file(const char *folder, const char *name)
 static char *
 find_make_run(void)
 {
-	char *self = realpath("/proc/self/exe", NULL), *folder, *path = NULL;
+	const char *build = program_path_build();
 
-	if (self == NULL)
-		return NULL;
-	folder = dirname(self);
-	if (strcmp(strrchr(folder, '/'), "/store") == 0)
-		path = find_file(dirname(folder), "var/run/rill.json");
-	free(self);
-	return path;
+	return build != NULL ? find_file(build, "var/run/rill.json") : NULL;
 }
 
 /* `make install` leaves a rill.json also where no service is ever started. */

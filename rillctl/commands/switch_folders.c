@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +10,7 @@
 
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
+#include "lib/program_path.h"
 #include "lib/spawn.h"
 #include "lib/terminal/text.h"
 #include "migrate/kurrentdb/epochs.h"
@@ -196,29 +196,12 @@ ctl_switch_choose(const struct ctl_args *args)
 	return status;
 }
 
-/* Installed it is beside rillctl.  The caller frees the path. */
-static char *
-find_launcher(void)
-{
-	char self[PATH_MAX] = "", *path;
-	const char *folder;
-
-	if (readlink("/proc/self/exe", self, sizeof(self) - 1) < 0)
-		return xstrdup("rill");
-	folder = dirname(self);
-	path = xasprintf("%s/rill", folder);
-	if (access(path, X_OK) == 0)
-		return path;
-	free(path);
-	return xasprintf("%s/../launcher/rill", folder);
-}
-
 int
 ctl_switch_settings(const struct ctl_args *args)
 {
 	const char *arguments[7] = {
 	    "rill", "--write-config", conf_path(args->config)};
-	char *path = find_launcher();
+	char *path = program_path_of(PROGRAM_RILL);
 	size_t n = 3;
 
 	if (args->nwords > 0) {

@@ -113,7 +113,7 @@ class ClusterNode(PatientNode):
         run = self.data / "run"
         worker = run / "worker"
         worker.unlink(missing_ok=True)
-        worker.symlink_to(SOURCE / "www/worker.sh")
+        worker.symlink_to(BUILD / "launcher/rill-tether")
         environment = {"RILL_WORKER": run / "rill.fcgi",
                        "RILL_CONFIG": self.config, **self.environment}
         said = ", ".join(f'"{k}" => "{v}"' for k, v in environment.items())

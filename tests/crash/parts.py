@@ -1,6 +1,6 @@
 """A node in parts, each restarted by whoever restarts it in production.
 
-www/worker.sh restarts a worker and the agent's parent the custodian, as
+rill-tether restarts a worker and the agent's parent the custodian, as
 everywhere.  run.sh would end when the agent's parent dies: here the test
 plays systemd.
 """

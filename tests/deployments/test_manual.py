@@ -15,7 +15,7 @@ _, FIRST_RUN = printed(PAGE, "Building and running the image")
 
 
 def test_a_container_has_neither_the_build_nor_the_source(docker):
-    for path in BUILD / "launcher/rill", SOURCE / "www/worker.sh":
+    for path in BUILD / "launcher/rill", SOURCE / "www/run.sh.in":
         docker(f"docker run --rm --entrypoint test rill -e {shlex.quote(str(path))}", status=1)
 
 

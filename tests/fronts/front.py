@@ -124,8 +124,8 @@ class Backend:
 
     def copy(self):
         (self.folder / "bin").mkdir()
-        for source in (BUILD / "fcgi/rill.fcgi", WWW / "worker.sh",
-                       WWW / "tied.sh", BUILD / "cluster-agent/rill-agent",
+        for source in (BUILD / "fcgi/rill.fcgi", BUILD / "launcher/rill-tether",
+                       BUILD / "cluster-agent/rill-agent",
                        BUILD / "gateway/rill-gateway"):
             shutil.copy(source, self.folder / "bin")
             (self.folder / "bin" / source.name).chmod(0o755)
@@ -150,7 +150,7 @@ class Backend:
         self.listen()
         self.agent = start([self.folder / "bin/rill-agent", "--config",
                             self.config], self.log)
-        self.keeper = start([self.folder / "bin/worker.sh"], self.log, self.socket,
+        self.keeper = start([self.folder / "bin/rill-tether"], self.log, self.socket,
                             RILL_WORKER=str(self.folder / "bin/rill.fcgi"),
                             RILL_CONFIG=str(self.config))
         self.gateway = start(

@@ -48,7 +48,7 @@ def test_its_files_come_with_a_strict_policy(node, where, kind):
 
 @pytest.mark.parametrize("where", [
     "/web/none.js", "/web/../lighttpd.conf", "/web/..%2flighttpd.conf",
-    "/web/%2e%2e/lighttpd.conf.in", "/web/js/../../worker.sh"])
+    "/web/%2e%2e/lighttpd.conf.in", "/web/js/../../run.sh.in"])
 def test_nothing_else_is_served(node, where):
     assert get(node, where).status in (400, 404)
 

@@ -35,8 +35,8 @@ def place():
 def rill(place):
     """The program, with all that it starts beside it."""
     for program in ("launcher/rill", "cluster-agent/rill-agent", "gateway/rill-gateway",
-                    "fcgi/rill.fcgi", "connector/rill-connector"):
-        (place / program).parent.mkdir()
+                    "fcgi/rill.fcgi", "connector/rill-connector", "launcher/rill-tether"):
+        (place / program).parent.mkdir(exist_ok=True)
         shutil.copy(BUILD / program, place / program)
     shutil.copytree(SOURCE / "www", place / "www", ignore=shutil.ignore_patterns("codemirror"))
     (place / "launcher/srcdir").write_text(str(place))

@@ -16,7 +16,7 @@ from node import BUILD, START_SECONDS, Node, children, free_port, wait_until
 
 
 def keepers_of(node):
-    """lighttpd's children, of www/worker.sh."""
+    """lighttpd's children, each a rill-tether."""
     return children(node.pid_of("lighttpd"))
 
 

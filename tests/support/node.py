@@ -233,8 +233,7 @@ class Node:
         return int((self.data / "run" / f"{program}.pid").read_text())
 
     def worker_pids(self):
-        """The workers; between them and lighttpd stands www/worker.sh, which
-        has other children for moments."""
+        """The workers; between them and lighttpd stands rill-tether."""
         keepers = children(self.pid_of("lighttpd"))
         return [pid for keeper in keepers for pid in children(keeper)
                 if program_of(pid) == "rill.fcgi"]
