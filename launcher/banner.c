@@ -26,6 +26,8 @@
 /* Stands for an authority that neither the system nor the node's files have. */
 #define UNKNOWN_AUTHORITY "CA_FILE"
 
+#define UNKNOWN_LOGIN "admin:PASSWORD"
+
 /* What a client needs to accept the node's certificate. */
 struct target {
 	const char *host;      /* a name in it; that of the url if possible */
@@ -200,7 +202,7 @@ admin_login(const struct plan *p)
 {
 	return p->is_new_store && !plan_has_cluster(p) && !has_own_password(p)
 		   ? "admin:changeit"
-		   : "admin:PASSWORD";
+		   : UNKNOWN_LOGIN;
 }
 
 static bool
@@ -212,19 +214,15 @@ needs_password_in_clear(const struct plan *p)
 	       !plan_sets(p, "anonymous_access", "both");
 }
 
-/* Node.js does not verify an IP address in place of a name. */
-static void
-print_grpc(const struct plan *p, struct target target)
+/*
+ * A connection string without its scheme.  Node.js does not verify an IP
+ * address in place of a name.
+ */
+static const char *
+grpc_address(const struct plan *p, struct target target)
 {
 	const char *login = "", *query = "tls=false";
 
-	if (needs_password_in_clear(p)) {
-		console_warn("most gRPC clients will be denied: this node "
-			     "requires sign-in, and they send no password "
-			     "without TLS. Start rill with --dev or a "
-			     "certificate (see tls.md)");
-		return;
-	}
 	if (plan_has_tls(p)) {
 		if (takes_passwords(p))
 			login = arena_printf("%s@", admin_login(p));
@@ -234,9 +232,31 @@ print_grpc(const struct plan *p, struct target target)
 		query = arena_printf("tls=true&tlsCaFile=%s", target.authority);
 	if (p->is_dev && strcmp(target.host, "127.0.0.1") == 0)
 		target.host = "localhost";
+	return arena_printf(
+	    "%s%s?%s", login, network_join(target.host, p->port), query);
+}
+
+const char *
+banner_connection_string(const struct plan *p)
+{
+	return arena_printf(
+	    "kurrentdb://%s", arena_replace(grpc_address(p, choose_target(p)),
+				  UNKNOWN_LOGIN "@", ""));
+}
+
+static void
+print_grpc(const struct plan *p, struct target target)
+{
+	if (needs_password_in_clear(p)) {
+		console_warn("most gRPC clients will be denied: this node "
+			     "requires sign-in, and they send no password "
+			     "without TLS. Start rill with --dev or a "
+			     "certificate (see tls.md)");
+		return;
+	}
 	console_print("gRPC clients of Event Store and KurrentDB connect to "
-		      "esdb://%s%s?%s (newer ones: kurrentdb://...)",
-	    login, network_join(target.host, p->port), query);
+		      "esdb://%s (newer ones: kurrentdb://...)",
+	    grpc_address(p, target));
 	if (target.authority != NULL &&
 	    strcmp(target.authority, UNKNOWN_AUTHORITY) == 0)
 		console_print("replace " UNKNOWN_AUTHORITY " with the "

@@ -11,6 +11,9 @@ struct plan;
 /* How to connect, and how open the node is. */
 void banner_print(const struct plan *);
 
+/* For gRPC clients; in the arena.  It has a password only if rill knows it. */
+const char *banner_connection_string(const struct plan *);
+
 /* Zeroed at first; it keeps the role file mapped until the process exits. */
 struct announcer {
 	struct role *role;

@@ -16,6 +16,7 @@
 #include "lib/json/object.h"
 #include "lib/slice.h"
 #include "lib/spawn.h"
+#include "lib/systemd.h"
 
 /* At a time: a flood of lines must not keep rill from its signals. */
 #define MAX_READS 64
@@ -34,12 +35,36 @@ child_add(struct child *c, ...)
 	va_end(ap);
 }
 
+/* What has their numbers now, such as the run lock, moves up. */
+static void
+pass_sockets(const struct child *c)
+{
+	const int end = SYSTEMD_FIRST_FD + c->nsockets;
+	int i, spare[CHILD_MAX_SOCKETS];
+	char number[16];
+
+	assert(c->nsockets <= CHILD_MAX_SOCKETS);
+	for (i = 0; i < c->nsockets; i++)
+		spare[i] = fcntl(c->sockets[i], F_DUPFD_CLOEXEC, end);
+	for (i = 0; i < c->nsockets; i++) {
+		if (fcntl(SYSTEMD_FIRST_FD + i, F_GETFD) == 0)
+			fcntl(SYSTEMD_FIRST_FD + i, F_DUPFD, end);
+		dup2(spare[i], SYSTEMD_FIRST_FD + i);
+	}
+	snprintf(number, sizeof(number), "%d", c->nsockets);
+	setenv("LISTEN_FDS", number, 1);
+	snprintf(number, sizeof(number), "%d", getpid());
+	setenv("LISTEN_PID", number, 1);
+}
+
 static void
 execute(const struct child *c)
 {
 	setsid();
 	if (c->log != 0 && dup2(c->log, CHILD_LOG_FD) >= 0)
 		fcntl(CHILD_LOG_FD, F_SETFD, 0);
+	if (c->nsockets > 0)
+		pass_sockets(c);
 	unsetenv("NOTIFY_SOCKET"); /* rill speaks for the whole node */
 	setenv(CONF_LAUNCHED, "1", 1);
 	spawn_exec(&(struct spawn){.path = c->arguments[0],

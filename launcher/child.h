@@ -16,6 +16,7 @@
 
 #define CHILD_STOP_MS       30000 /* after which it is killed */
 #define CHILD_MAX_ARGUMENTS 128
+#define CHILD_MAX_SOCKETS   2
 #define CHILD_LOG_FD        63
 
 struct child {
@@ -24,7 +25,9 @@ struct child {
 	size_t narguments;
 	int output, errors; /* its descriptors 1 and 2; 0: the same as rill's */
 	int log;            /* its CHILD_LOG_FD; 0: none */
-	pid_t pid;          /* and its process group; 0: never started */
+	const int *sockets; /* it inherits them as from systemd; borrowed */
+	int nsockets;
+	pid_t pid; /* and its process group; 0: never started */
 	bool is_running;
 	int status; /* from waitpid(2), once it has exited */
 	int64_t started_ms;

@@ -1,7 +1,9 @@
 #include "config.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "launcher/arena.h"
 #include "launcher/command_line.h"
@@ -20,6 +22,7 @@
 static const char help[] =
     "usage: rill [OPTION]... DATA\n"
     "       rill [OPTION]... --config FILE\n"
+    "       rill [OPTION]... --temporary\n"
     "\n"
     "Runs a node in the foreground until Ctrl-C or SIGTERM, with its data in\n"
     "the folder DATA. HTTP and gRPC share one port; TCP clients use another.\n"
@@ -27,11 +30,12 @@ static const char help[] =
     "  --listen ADDRESS  where to listen; default 127.0.0.1, this machine\n"
     "                    only. 0.0.0.0 is every IPv4 address, and ::\n"
     "                    includes IPv6\n"
-    "  --port N          the port for HTTP and gRPC; default 2113\n"
+    "  --port N          the port for HTTP and gRPC; default 2113. With 0,\n"
+    "                    it and the port of --tcp are free ones\n"
     "  --tcp [ADDRESS:]PORT\n"
     "                    where to serve the TCP protocol, or off. A port\n"
     "                    alone uses the address of --listen. The default is\n"
-    "                    127.0.0.1:1113 if that is free\n"
+    "                    127.0.0.1:1113 if that is free; 0 is a free port\n"
     "  --proxy ADDRESS[/BITS]\n"
     "                    a load balancer that sends a PROXY protocol header\n"
     "                    to --port; can be repeated. The node's own programs\n"
@@ -50,6 +54,12 @@ static const char help[] =
     "  --copy            run a copy of a store or of a backup: it changes no\n"
     "                    backup, runs no connector and joins no cluster. DATA\n"
     "                    stays a copy until you remove its file is-copy\n"
+    "  --temporary       for tests: keep the store in a temporary folder,\n"
+    "                    and remove it at the end. `rillctl reset` empties it\n"
+    "  --ready-fd N      once appends succeed, write a line of JSON with url,\n"
+    "                    connectionString, tcp, data and pid to this\n"
+    "                    descriptor, and close it\n"
+    "  --parent PID      stop when that process ends\n"
     "  --no-projector    do not run JavaScript projections\n"
     "  --no-connector    do not run connectors\n"
     "  --move-ahead      copy the closed chunks of the KurrentDB that runs on\n"
@@ -80,7 +90,8 @@ static const char version[] = "rill " PACKAGE_VERSION "\n"
 
 static const char *const with_value[] = {"--listen", "--port", "--tcp",
     "--proxy", "--tcp-proxy", "--workers", "--config", "--set",
-    "--default-data", "--prefer-data", "--write-config", NULL};
+    "--default-data", "--prefer-data", "--write-config", "--ready-fd",
+    "--parent", NULL};
 
 struct parser {
 	struct plan *plan;
@@ -205,6 +216,8 @@ parse_argument(struct parser *p, const char *word, const char *next)
 		p->plan->wants_connector = false;
 	else if (strcmp(word, "--copy") == 0)
 		p->is_copy = true;
+	else if (strcmp(word, "--temporary") == 0)
+		p->plan->wants_temporary = p->plan->is_temporary = true;
 	else if (strcmp(word, "--move-ahead") == 0)
 		p->plan->move.is_ahead = true;
 	else if (*word == '-' || is_dashless_flag(word))
@@ -223,14 +236,29 @@ parse_argument(struct parser *p, const char *word, const char *next)
 }
 
 static int
-require_number(const char *name, const char *text, int max)
+require_number(const char *name, const char *text, int min, int max)
 {
 	long n = strtol(text, NULL, 10);
 
-	if (text[strspn(text, DIGITS)] != '\0' || n < 1 || n > max)
-		console_die("%s must be a number from 1 to %d, not '%s'", name,
-		    max, text);
+	if (*text == '\0' || text[strspn(text, DIGITS)] != '\0' || n < min ||
+	    n > max)
+		console_die("%s must be a number from %d to %d, not '%s'", name,
+		    min, max, text);
 	return (int)n;
+}
+
+/* All of the node's programs share the standard descriptors. */
+static void
+parse_parent(struct parser *p)
+{
+	const char *pid = last_value(p, "--parent", NULL);
+	const char *fd = last_value(p, "--ready-fd", NULL);
+
+	parent_init(&p->plan->parent,
+	    pid != NULL ? require_number("--parent", pid, 1, INT_MAX) : 0,
+	    fd != NULL
+		? require_number("--ready-fd", fd, STDERR_FILENO + 1, INT_MAX)
+		: -1);
 }
 
 /* KurrentDB has the same option, for its YAML file. */
@@ -273,10 +301,11 @@ command_line_read(struct plan *plan, struct overrides *o, char **arguments)
 		    listen);
 	plan->local = network_is_wildcard(plan->listen) ? "127.0.0.1" : listen;
 	plan->port =
-	    require_number("PORT", last_value(&p, "--port", "2113"), 65535);
+	    require_number("PORT", last_value(&p, "--port", "2113"), 0, 65535);
 	plan->workers = require_number(
-	    "WORKERS", last_value(&p, "--workers", "1"), PLAN_MAX_WORKERS);
-	plan->tcp.option = last_value(&p, "--tcp", "");
+	    "WORKERS", last_value(&p, "--workers", "1"), 1, PLAN_MAX_WORKERS);
+	plan->tcp.option = last_value(&p, "--tcp", plan->port == 0 ? "0" : "");
+	parse_parent(&p);
 	plan->preferred_data = last_value(&p, "--prefer-data", NULL);
 	plan->default_data = last_value(&p, "--default-data", NULL);
 	plan->written_config = last_value(&p, "--write-config", NULL);
@@ -288,4 +317,48 @@ command_line_read(struct plan *plan, struct overrides *o, char **arguments)
 	}
 	sources_note_all(plan, "--set");
 	json_decref(p.given);
+}
+
+/* What --temporary contradicts, or NULL. */
+static const char *
+find_lasting(const struct plan *p)
+{
+	if (p->given_config != NULL)
+		return "a rill.json, which names a data folder; use --set";
+	if (p->named_data != NULL || p->db != NULL)
+		return arena_printf("the data folder %s; leave out one of them",
+		    p->db != NULL ? p->db : p->named_data);
+	if (plan_has_cluster(p))
+		return "a cluster; give each member a data folder";
+	if (plan_has_backup(p))
+		return "a backup; remove backup_url and backup_folder";
+	if (p->move.is_ahead || plan_is_copy(p))
+		return "--copy or --move-ahead, which need a data folder";
+	return NULL;
+}
+
+void
+command_line_check(const struct plan *p)
+{
+	const bool is_watched = p->parent.pid != 0 || p->parent.ready_fd >= 0;
+	const char *lasting = p->wants_temporary ? find_lasting(p) : NULL;
+
+	if (lasting != NULL)
+		console_die("--temporary makes a new store and removes it at "
+			    "the end, so it cannot go with %s",
+		    lasting);
+	if (p->port == 0 && plan_has_cluster(p))
+		console_die("the members of a cluster must keep their "
+			    "addresses, so --port cannot be 0");
+	if (p->written_config != NULL &&
+	    (p->wants_temporary || p->port == 0 || is_watched))
+		console_die("--write-config is for the services, which have no "
+			    "--temporary, --port 0, --ready-fd or --parent");
+	if (p->move.is_ahead && p->parent.ready_fd >= 0)
+		console_die(
+		    "--move-ahead runs no node, so leave out --ready-fd");
+	if (p->parent.ready_fd >= 0 &&
+	    (plan_disables(p, "/health") || plan_disables(p, "/health/live")))
+		console_die("--ready-fd needs /health/live; take it out of "
+			    "disabled_routes");
 }

@@ -13,4 +13,7 @@ struct overrides;
  */
 void command_line_read(struct plan *, struct overrides *, char **arguments);
 
+/* Once all settings are known: dies if they contradict an option. */
+void command_line_check(const struct plan *);
+
 #endif

@@ -9,6 +9,7 @@
 #include "launcher/console.h"
 #include "launcher/health.h"
 #include "lib/net/unix_socket.h"
+#include "store/process/role.h"
 
 #define NAME_SIZE 40
 #define TIMEOUT_S 2
@@ -51,6 +52,35 @@ health_probe(const char *web_socket, const char *path)
 	    path);
 	return round_trip(fd, request, reply, sizeof(reply)) &&
 	       strncmp(reply, "HTTP/1.0 2", 10) == 0;
+}
+
+bool
+health_takes_appends(const char *web_socket, const char *store)
+{
+	struct role_view view;
+	struct role *role;
+
+	if (!health_probe(web_socket, "/health/live") ||
+	    role_open(&role, store) != ERR_OK)
+		return false;
+	role_look(role, &view);
+	role_close(&role);
+	return view.kind != ROLE_NONE;
+}
+
+/* The socket for its metrics comes last: see gateway/listener.c. */
+bool
+health_has_gateway(const char *worker_socket)
+{
+	char name[UNIX_SOCKET_MAX_PATH];
+	int fd;
+
+	if (!unix_socket_companion(name, worker_socket) ||
+	    (fd = unix_socket_connect(
+		 unix_socket_abstract, name, UNIX_SOCKET_NONBLOCKING)) < 0)
+		return false;
+	close(fd);
+	return true;
 }
 
 void

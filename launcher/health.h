@@ -13,6 +13,15 @@
 /* Whether GET of the path succeeds within two seconds. */
 bool health_probe(const char *web_socket, const char *path);
 
+/* Whether /health/live succeeds, and the node knows a master. */
+bool health_takes_appends(const char *web_socket, const char *store);
+
+/*
+ * Whether a gateway for this worker has opened its ports.  One that it has
+ * inherited accepts connections before that.
+ */
+bool health_has_gateway(const char *worker_socket);
+
 /*
  * Open the abstract sockets: one for this PID namespace, and one for the whole
  * network namespace.  Negative: another node has it.

@@ -5,6 +5,7 @@
 #include <net/if.h>
 #include <netdb.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/time.h>
 #include <unistd.h>
 
@@ -136,6 +137,30 @@ network_try_bind(const char *address, int port)
 		error = errno;
 	close(fd);
 	return error;
+}
+
+/* With SO_REUSEADDR, two sockets could get the same port before they listen. */
+int
+network_listen_anywhere(const char *address, int *port)
+{
+	struct socket_address at;
+	struct sockaddr *name = (struct sockaddr *)&at.bytes;
+	const int off = 0, fd = socket_for(&at, address, 0);
+	char service[NI_MAXSERV];
+
+	if (fd < 0)
+		return -1;
+	if (name->sa_family == AF_INET6)
+		setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
+	if (bind(fd, name, at.size) != 0 || listen(fd, SOMAXCONN) != 0 ||
+	    getsockname(fd, name, &at.size) != 0 ||
+	    getnameinfo(name, at.size, NULL, 0, service, sizeof(service),
+		NI_NUMERICSERV) != 0) {
+		close(fd);
+		return -1;
+	}
+	*port = (int)strtol(service, NULL, 10);
+	return fd;
 }
 
 bool

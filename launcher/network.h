@@ -23,6 +23,9 @@ const char *network_join(const char *host, int port);
 /* 0 if the port could be opened now, or else an errno. */
 int network_try_bind(const char *address, int port);
 
+/* A socket that listens on a port of the kernel's choice.  -1: see errno. */
+int network_listen_anywhere(const char *address, int *port);
+
 /* Whether something accepts connections there. */
 bool network_is_open(const char *address, int port);
 

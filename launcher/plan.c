@@ -176,6 +176,13 @@ plan_has_cluster(const struct plan *p)
 }
 
 bool
+plan_has_backup(const struct plan *p)
+{
+	return json_is_string(json_object_get(p->settings, "backup_url")) ||
+	       json_is_string(json_object_get(p->settings, "backup_folder"));
+}
+
+bool
 plan_sets(const struct plan *p, const char *key, const char *value)
 {
 	const char *set = json_string_value(json_object_get(p->settings, key));

@@ -10,11 +10,14 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "launcher/parent.h"
 #include "store/process/move_state.h"
 
 #define PLAN_HTTP_PORT   2113
 #define PLAN_TCP_PORT    1113
 #define PLAN_MAX_WORKERS 64
+
+#define PLAN_MAX_LISTENERS 2
 
 /* A format for secret_file: KurrentDB's secret may be too short by itself. */
 #define PLAN_CLUSTER_SECRET "KurrentDB ClusterSecret %s"
@@ -45,6 +48,7 @@ struct plan_move {
 
 struct plan {
 	struct programs programs;
+	struct parent parent;
 	bool is_make_run, is_in_terminal;
 	bool is_what_if;    /* stop before serving, and leave nothing behind */
 	bool as_kurrentdb;  /* it was given at least one of those settings */
@@ -52,10 +56,12 @@ struct plan {
 
 	const char *listen; /* numeric, once the command line is read */
 	const char *local;  /* where this machine reaches the node */
-	int port;
-	int gossip_port; /* a second HTTP port, for Event Store 5; 0: none */
+	int port;           /* 0: a free one, until ports_choose() */
+	int gossip_port;    /* a second HTTP port, for Event Store 5; 0: none */
 	const char *proxies;
 	struct plan_tcp tcp;
+	int listeners[PLAN_MAX_LISTENERS]; /* sockets for the gateway */
+	int nlisteners;
 	json_t *gateway_options, *projector_options; /* objects, or NULL */
 	bool is_insecure;            /* for local gRPC and TCP clients only */
 	bool is_dev;                 /* make a certificate */
@@ -68,7 +74,8 @@ struct plan {
 	const char *default_data;   /* --default-data, or NULL */
 	const char *preferred_data; /* --prefer-data, or NULL */
 	const char *db;             /* KurrentDB's setting, or NULL */
-	bool is_temporary;          /* MemDb */
+	bool wants_temporary;       /* --temporary */
+	bool is_temporary;          /* that, or MemDb */
 	const char *data;           /* the node's folder */
 	const char *store;          /* that, or one inside it */
 	const char *run;            /* generated files */
@@ -110,6 +117,7 @@ void plan_apply_copy(struct plan *);
 bool plan_is_copy(const struct plan *);
 bool plan_has_tls(const struct plan *);
 bool plan_has_cluster(const struct plan *);
+bool plan_has_backup(const struct plan *);
 
 /* Whether a key of rill.json is set to this string. */
 bool plan_sets(const struct plan *, const char *key, const char *value);

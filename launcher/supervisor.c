@@ -57,6 +57,7 @@ enum {
 
 struct supervisor {
 	const struct plan *plan;
+	struct parent parent;
 	struct child children[CHILDREN];
 	struct move_copy *copy; /* NULL unless its programs are being stopped */
 	int signals, health[HEALTH_LISTENERS];
@@ -104,6 +105,8 @@ describe_gateway(struct child *c, const struct plan *p)
 	if (p->is_insecure)
 		child_add(c, "--insecure", END);
 	add_options(c, p->gateway_options);
+	c->sockets = p->listeners;
+	c->nsockets = p->nlisteners;
 	child_add(c, "--workers", END);
 	for (i = 0; i < p->workers; i++)
 		child_add(c, arena_printf("%s-%d", p->worker_socket, i), END);
@@ -204,16 +207,21 @@ reloads_on_hangup(const struct plan *p)
 static void
 await_events(struct supervisor *s, int ms)
 {
-	struct pollfd fds[HEALTH_LISTENERS + 3] = {
+	struct pollfd fds[HEALTH_LISTENERS + 4] = {
 	    [HEALTH_LISTENERS] = {.fd = s->signals, .events = POLLIN},
 	    {.fd = s->lighttpd_log.output, .events = POLLIN},
-	    {.fd = s->projector_log.output, .events = POLLIN}};
+	    {.fd = s->projector_log.output, .events = POLLIN},
+	    {.fd = s->is_stopping ? -1 : s->parent.pidfd, .events = POLLIN}};
 	struct signalfd_siginfo info;
 	int i;
 
 	for (i = 0; i < HEALTH_LISTENERS; i++)
 		fds[i] = (struct pollfd){.fd = s->health[i], .events = POLLIN};
 	poll(fds, ARRAY_SIZE(fds), ms);
+	if (!s->is_stopping && parent_has_ended(&s->parent)) {
+		console_print("process %d has ended; stopping", s->parent.pid);
+		s->is_stopping = true;
+	}
 	child_log_drain(&s->lighttpd_log, &s->children[LIGHTTPD]);
 	child_log_drain(&s->projector_log, &s->children[PROJECTOR]);
 	if (clock_mono_ms() - s->oom.checked_ms >= OOM_CHECK_MS)
@@ -339,17 +347,21 @@ start_programs(struct supervisor *s)
 		await_events(s, QUICK_TICK_MS);
 	if (keeps_running(s))
 		child_start(&s->children[GATEWAY]);
+	for (i = 0; i < p->nlisteners; i++)
+		close(p->listeners[i]);
 }
 
 static void
 await_first_response(struct supervisor *s)
 {
 	const struct plan *p = s->plan;
+	const char *worker = arena_printf("%s-0", p->worker_socket);
 	int64_t slow = clock_mono_ms() + SLOW_START_MS;
 
 	while (keeps_running(s) && !s->is_serving) {
 		s->is_serving =
-		    network_is_open(p->listen, p->port) &&
+		    (p->nlisteners > 0 ? health_has_gateway(worker)
+				       : network_is_open(p->listen, p->port)) &&
 		    health_probe(p->web_socket,
 			plan_disables(p, "/ping") ? "/info" : "/ping");
 		if (!s->is_serving && slow != 0 && clock_mono_ms() > slow) {
@@ -375,7 +387,11 @@ watch_programs(struct supervisor *s)
 		restore_sidecar(&s->children[CONNECTOR]);
 		if (s->plan->as_kurrentdb)
 			banner_announce_role(&announcer, s->plan);
-		await_events(s, TICK_MS);
+		if (s->parent.ready_fd >= 0 &&
+		    health_takes_appends(s->plan->web_socket, s->plan->store))
+			parent_tell_ready(&s->parent, s->plan);
+		await_events(
+		    s, s->parent.ready_fd >= 0 ? QUICK_TICK_MS : TICK_MS);
 	}
 }
 
@@ -511,6 +527,7 @@ int
 supervisor_move_ahead(const struct plan *p)
 {
 	struct supervisor s = {.plan = p,
+	    .parent = p->parent,
 	    .health = {-1, -1},
 	    .children = {[RILLCTL].name = "rillctl",
 		[STAGING_AGENT].name = "staging-agent"}};
@@ -562,6 +579,7 @@ int
 supervisor_run_node(const struct plan *p)
 {
 	struct supervisor s = {.plan = p,
+	    .parent = p->parent,
 	    .health = {-1, -1},
 	    .children = {[GATEWAY].name = "rill-gateway",
 		[LIGHTTPD].name = "lighttpd",

@@ -239,7 +239,8 @@ apply_storage(struct plan *p, const struct overrides *o)
 	if (p->db != NULL && *p->db == '~')
 		overrides_refuse(
 		    o, "Db", "~ is not expanded; give the full path");
-	p->is_temporary = overrides_bool(o, "MemDb", false);
+	p->is_temporary =
+	    p->wants_temporary || overrides_bool(o, "MemDb", false);
 	if (!p->is_temporary)
 		check_former_folders(o);
 	if (p->is_temporary ||
@@ -421,7 +422,8 @@ kurrentdb_apply(struct plan *p, struct overrides *o)
 {
 	overrides_add_environment(o);
 	/* "rill DATA" may run beside a KurrentDB, whose files those are. */
-	if ((p->named_data == NULL && p->given_config == NULL) ||
+	if ((p->named_data == NULL && p->given_config == NULL &&
+		!p->wants_temporary) ||
 	    p->default_data != NULL || overrides_get(o, "Config") != NULL) {
 		yaml_file_read(o);
 		json_file_read_all(o);

@@ -213,6 +213,9 @@ apply_url(struct plan *p, const struct overrides *o, bool is_cluster)
 	if (host == NULL && port == 0 &&
 	    (!is_cluster || json_object_get(p->settings, "url") != NULL))
 		return;
+	if (port == 0 && p->port == 0)
+		console_die("an advertised address needs a known port, so "
+			    "--port cannot be 0");
 	if (host == NULL)
 		host = is_cluster && network_is_wildcard(p->listen)
 			   ? network_own_address()
