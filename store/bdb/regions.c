@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -216,17 +217,21 @@ regions_open(const char *path, int flags, mode_t mode)
 	return create_memory(path);
 }
 
-/* Returns 0, or errno.  A mapping past the end of a file would be a SIGBUS. */
+/*
+ * Returns 0, or errno.  A mapping past the end of a file would be a SIGBUS.
+ * The size is in whole pages, as regions_reserve() would make it anyway.
+ */
 static int
 size_region(int fd, size_t bytes, bool create)
 {
+	const off_t size = (off_t)roundup(bytes, (size_t)getpagesize());
 	struct stat st;
 
-	if (create && ftruncate(fd, (off_t)bytes) != 0)
+	if (create && ftruncate(fd, size) != 0)
 		return errno;
 	if (fstat(fd, &st) != 0)
 		return errno;
-	return st.st_size == (off_t)bytes ? 0 : EINVAL;
+	return st.st_size == size ? 0 : EINVAL;
 }
 
 void *
