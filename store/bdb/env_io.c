@@ -269,7 +269,9 @@ env_io_own_pages(void)
 
 	if (getrusage(RUSAGE_THREAD, &usage) != 0)
 		return 0;
-	return (uint64_t)usage.ru_inblock * RUSAGE_BLOCK_BYTES / ENV_PAGE_BYTES;
+	/* For a page of a table, the kernel reads a whole one of its own. */
+	return (uint64_t)usage.ru_inblock * RUSAGE_BLOCK_BYTES /
+	       (uint64_t)getpagesize();
 }
 
 static atomic_uint opens;
