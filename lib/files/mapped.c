@@ -2,11 +2,17 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include "lib/files/files.h"
 #include "lib/files/mapped.h"
+
+/* An atomic that needs a lock would take one of its own process. */
+_Static_assert(ATOMIC_BOOL_LOCK_FREE == 2 && ATOMIC_INT_LOCK_FREE == 2 &&
+		   ATOMIC_LLONG_LOCK_FREE == 2,
+    "processes can share atomics");
 
 void *
 mapped_part(int fd, off_t at, size_t size)
