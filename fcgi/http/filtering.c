@@ -352,6 +352,7 @@ filtering_print(struct buf *b, const struct filter *f, char separator)
 		print_value(b, "withTags", slice_str("true"), separator);
 }
 
+/* A plain char is unsigned on arm64, which would give other tags there. */
 static void
 mix_text(struct etag *tag, struct slice text)
 {
@@ -359,7 +360,7 @@ mix_text(struct etag *tag, struct slice text)
 
 	etag_mix(tag, (int64_t)text.n);
 	for (i = 0; i < text.n; i++)
-		etag_mix(tag, text.p[i]);
+		etag_mix(tag, (signed char)text.p[i]);
 }
 
 void

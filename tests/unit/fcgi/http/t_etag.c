@@ -9,7 +9,9 @@
 #include <cmocka.h>
 
 #include "fcgi/http/etag.h"
+#include "fcgi/http/filtering.h"
 #include "lib/buf.h"
+#include "store/events/filter.h"
 
 static const struct media_choice atom_json = {MEDIA_ATOM_JSON, false};
 
@@ -148,6 +150,20 @@ what_has_no_tag_is_any(void **state)
 	assert_false(etag_is_in(slice_str("\"\""), slice(NULL, 0), ETAG_WEAK));
 }
 
+/* The value is that of x86-64, where a plain char is signed. */
+static void
+a_filter_gives_the_same_tag_on_every_architecture(void **state)
+{
+	struct filter f = {0};
+	struct etag tag = {0};
+
+	(void)state;
+	assert_true(filter_list_set(&f.types, slice_str("gepr\u00fcft")));
+	filtering_mix(&tag, &f, NULL);
+	assert_int_equal(tag.view, 0xb018d2a1);
+	filter_fini(&f);
+}
+
 int
 main(void)
 {
@@ -159,6 +175,7 @@ main(void)
 	    cmocka_unit_test(another_tag_is_not_it),
 	    cmocka_unit_test(a_weak_tag_does_not_do_where_bytes_matter),
 	    cmocka_unit_test(what_has_no_tag_is_any),
+	    cmocka_unit_test(a_filter_gives_the_same_tag_on_every_architecture),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
