@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sysexits.h>
 #include <time.h>
@@ -39,6 +40,7 @@
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
 #include "lib/logging/log.h"
+#include "lib/shell_word.h"
 #include "store/bdb/env.h"
 #include "store/bdb/recovery/flush_mark.h"
 #include "store/bdb/recovery/log_check.h"
@@ -607,12 +609,14 @@ retire(struct custodian *c)
 static void
 advise(const struct conf *conf)
 {
+	char *dir = shell_word(conf->data);
+
 	if (conf->cluster == NULL)
 		log_error("agent",
 		    "the store cannot be recovered; if this persists, stop the "
 		    "node and run `rillctl repair --data %s`, which says what "
 		    "is lost before it changes anything",
-		    conf->data);
+		    dir);
 	else
 		log_error("agent",
 		    "the store cannot be recovered; if this persists and all "
@@ -620,7 +624,20 @@ advise(const struct conf *conf)
 		    "run `mv %s %s.failed`, and start it again: it will copy "
 		    "the store from them. If no other node has the events, run "
 		    "`rillctl repair --data %s`",
-		    conf->data, conf->data, conf->data);
+		    dir, dir, dir);
+	free(dir);
+}
+
+static void
+suspect_damage(const struct conf *conf, const char *cause)
+{
+	char *dir = shell_word(conf->data);
+
+	log_error("agent",
+	    "cannot start: %s; if a file of the store is damaged, stop the "
+	    "node and run `rillctl repair --data %s`",
+	    cause, dir);
+	free(dir);
 }
 
 int
@@ -643,12 +660,8 @@ custodian_run(const struct conf *conf, struct start_memory *memory)
 		else if (e == ERR_IO && c->is_recovered)
 			log_error("agent", "cannot start: see the error above");
 		else if (e == ERR_IO || e == ERR_CORRUPT)
-			log_error("agent",
-			    "cannot start: %s; if a file of the store is "
-			    "damaged, stop the node and run `rillctl repair "
-			    "--data %s`",
-			    e == ERR_IO ? "see the error above" : err_text(e),
-			    conf->data);
+			suspect_damage(conf,
+			    e == ERR_IO ? "see the error above" : err_text(e));
 		else
 			log_error("agent", "cannot start: %s", err_text(e));
 		return EX_UNAVAILABLE;

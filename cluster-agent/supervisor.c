@@ -4,6 +4,7 @@
 #include <pwd.h>
 #include <signal.h>
 #include <stdbool.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -20,6 +21,7 @@
 #include "lib/config/conf.h"
 #include "lib/files/ballast.h"
 #include "lib/logging/log.h"
+#include "lib/shell_word.h"
 #include "lib/spawn.h"
 #include "lib/systemd.h"
 #include "store/process/custody.h"
@@ -49,6 +51,7 @@ refuse_folder(const char *dir, const char *how, int error)
 {
 	const struct passwd *owner;
 	struct stat st;
+	char *word = shell_word(dir);
 
 	log_error("agent", "%s cannot be %s: %s", dir, how, strerror(error));
 	if (error == ENOSPC || error == EDQUOT)
@@ -62,12 +65,13 @@ refuse_folder(const char *dir, const char *how, int error)
 		    dir);
 	else if (stat(dir, &st) != 0)
 		log_error("agent", "create it as root: `install -d -o %u %s`",
-		    geteuid(), dir);
+		    geteuid(), word);
 	else if ((owner = getpwuid(st.st_uid)) != NULL)
 		log_error("agent",
 		    "it belongs to %s; run the agent as that user, or run this "
 		    "as root: `chown -R %u %s`",
-		    owner->pw_name, geteuid(), dir);
+		    owner->pw_name, geteuid(), word);
+	free(word);
 	return EX_CANTCREAT;
 }
 

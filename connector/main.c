@@ -15,6 +15,7 @@
 #include "connector/supervisor.h"
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
+#include "lib/net/host_roots.h"
 #include "lib/option.h"
 #include "lib/program_path.h"
 
@@ -110,6 +111,7 @@ main(int argc, char **argv)
 	o = read_options(argc, argv);
 	setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0}); /* it holds secrets */
 	signal(SIGPIPE, SIG_IGN);
+	host_roots_export(); /* for librdkafka and libpq */
 	if (conf_read(&conf, conf_path(o.config), why) != ERR_OK) {
 		log_error("config", "%s", why);
 		return EX_CONFIG;

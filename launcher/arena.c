@@ -54,6 +54,15 @@ arena_replace(const char *text, const char *from, const char *to)
 }
 
 const char *
+arena_take(char *text)
+{
+	const char *kept = arena_printf("%s", text);
+
+	free(text);
+	return kept;
+}
+
+const char *
 arena_absolute(const char *path)
 {
 	char here[PATH_MAX];

@@ -15,6 +15,9 @@ char *arena_printf(const char *fmt, ...)
 /* The text with every occurrence of from replaced. */
 const char *arena_replace(const char *text, const char *from, const char *to);
 
+/* A string from malloc(3), which this frees. */
+const char *arena_take(char *text);
+
 /* The path from the root, without resolving links. */
 const char *arena_absolute(const char *path);
 

@@ -21,6 +21,8 @@
 #include "lib/config/tls.h"
 #include "lib/files/data_folder.h"
 #include "lib/guid.h"
+#include "lib/net/host_roots.h"
+#include "lib/shell_word.h"
 #include "lib/tls/bundle.h"
 
 /* Stands for an authority that neither the system nor the node's files have. */
@@ -63,14 +65,15 @@ is_trusted_by(const struct bundle *b, const char *roots)
 {
 	X509_STORE *store = X509_STORE_new();
 	X509_STORE_CTX *check = X509_STORE_CTX_new();
-	const bool is =
-	    store != NULL && check != NULL &&
-	    (roots == NULL ? X509_STORE_set_default_paths(store)
-			   : X509_STORE_load_file(store, roots)) == 1 &&
-	    X509_STORE_CTX_init(check, store, sk_X509_value(b->certificates, 0),
-		b->certificates) == 1 &&
-	    X509_verify_cert(check) == 1;
+	bool is;
 
+	if (store != NULL && roots == NULL)
+		host_roots_load(store);
+	is = store != NULL && check != NULL &&
+	     (roots == NULL || X509_STORE_load_file(store, roots) == 1) &&
+	     X509_STORE_CTX_init(check, store,
+		 sk_X509_value(b->certificates, 0), b->certificates) == 1 &&
+	     X509_verify_cert(check) == 1;
 	X509_STORE_CTX_free(check);
 	X509_STORE_free(store);
 	return is;
@@ -161,12 +164,6 @@ inspect_certificate(const struct plan *p)
 	bundle_fini(&b);
 	ERR_clear_error();
 	return own;
-}
-
-static const char *
-shell_quoted(const char *text)
-{
-	return arena_printf("'%s'", arena_replace(text, "'", "'\\''"));
 }
 
 /* The name to connect to, and the authority to trust. */
@@ -337,12 +334,11 @@ curl_command(const struct plan *p, struct target target)
 	const char *curl = "curl -i";
 
 	if (target.authority != NULL)
-		curl = arena_printf(
-		    "%s --cacert %s", curl, shell_quoted(target.authority));
+		curl = arena_printf("%s --cacert %s", curl,
+		    arena_take(shell_word_quote(target.authority)));
 	if (strcmp(target.host, p->local) != 0)
-		curl = arena_printf("%s --connect-to %s", curl,
-		    shell_quoted(
-			arena_printf("::%s", network_join(p->local, p->port))));
+		curl = arena_printf("%s --connect-to '::%s'", curl,
+		    network_join(p->local, p->port));
 	if (!plan_sets(p, "sign_in", "required"))
 		return curl;
 	return takes_passwords(p)
@@ -365,7 +361,8 @@ print_first_steps(const struct plan *p, const char *url, const char *curl)
 		    " Sign in as admin; a new store's password is changeit. "
 		    "Change it there, or with\n"
 		    "  %s --data %s user passwd admin",
-		    p->programs.rillctl, shell_quoted(p->data));
+		    arena_take(shell_word(p->programs.rillctl)),
+		    arena_take(shell_word_quote(p->data)));
 	text = arena_printf(
 	    "The web UI is at %s/web/.%s\n"
 	    "Write an event and read it back:\n"

@@ -16,6 +16,7 @@
 #include "lib/command_word.h"
 #include "lib/config/conf.h"
 #include "lib/encoding.h"
+#include "lib/shell_word.h"
 
 #define DIGITS "0123456789"
 
@@ -136,7 +137,7 @@ parse_setting(struct parser *p, const char *text)
 	value = text + n + 1;
 	if (strcmp(key, "data") == 0)
 		console_die("name the data folder without --set: %s",
-		    plan_hint(p->plan, "data", value));
+		    plan_hint(p->plan, "data", arena_take(shell_word(value))));
 	json =
 	    json_loads(value, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, &error);
 	if (json == NULL && strspn(value + strspn(value, " \t\n"), "[{\"") > 0)

@@ -14,6 +14,7 @@
 #include "lib/config/settings.h"
 #include "lib/encoding.h"
 #include "lib/files/data_folder.h"
+#include "lib/shell_word.h"
 
 /* An image's RILL_CONFIG names this link, so that rillctl finds the node. */
 #define CONFIG_LINK "/run/rill/rill.json"
@@ -185,6 +186,13 @@ complete_settings(struct plan *p)
 	json_object_set_new(cluster, "secret_file", json_string(path));
 }
 
+/* In a string of lighttpd's, a backslash is special only before a quote. */
+static const char *
+escaped(const char *path)
+{
+	return arena_replace(path, "\"", "\\\"");
+}
+
 static void
 write_lighttpd_config(struct plan *p)
 {
@@ -196,23 +204,24 @@ write_lighttpd_config(struct plan *p)
 	if (p->is_make_run)
 		p->error_log = arena_printf("%s/lighttpd.log", p->run);
 	text = arena_replace(text, "@errorlog@",
-	    p->is_make_run ? p->error_log
+	    p->is_make_run ? escaped(p->error_log)
 			   : arena_printf("/proc/self/fd/%d", CHILD_LOG_FD));
 	text = arena_replace(text, "\"127.0.0.1\"",
-	    arena_printf("\"%s\"\n" BEHIND_GATEWAY, p->web_socket));
+	    arena_printf("\"%s\"\n" BEHIND_GATEWAY, escaped(p->web_socket)));
 	text = arena_replace(text, "@port@", arena_printf("%d", p->port));
-	text = arena_replace(text, "@folder@", p->run);
+	text = arena_replace(text, "@folder@", escaped(p->run));
 	/* The files of a UI that is turned off are looked for in vain. */
 	text = arena_replace(text, "@web@",
-	    plan_disables(p, "/web") ? "/nonexistent" : p->programs.web);
-	text = arena_replace(text, "@socket@", p->worker_socket);
+	    plan_disables(p, "/web") ? "/nonexistent"
+				     : escaped(p->programs.web));
+	text = arena_replace(text, "@socket@", escaped(p->worker_socket));
 	text = arena_replace(text, "@spawn@",
-	    arena_printf(
-		SPAWN, p->programs.worker, p->config, p->workers, p->workers));
+	    arena_printf(SPAWN, escaped(p->programs.worker), escaped(p->config),
+		p->workers, p->workers));
 	/* Large bodies are spooled, and a container's root may be read-only. */
 	if (access("/var/tmp", W_OK) != 0)
 		text = arena_printf(
-		    "%sserver.upload-dirs = ( \"%s\" )", text, p->run);
+		    "%sserver.upload-dirs = ( \"%s\" )", text, escaped(p->run));
 	p->lighttpd_config = generate(p, "lighttpd.conf", text);
 }
 
@@ -234,7 +243,8 @@ config_files_write(struct plan *p)
 	generate(p, "url", plan_url(p, p->local, p->port));
 	if (!p->is_what_if && strcmp(conf_path(NULL), CONFIG_LINK) == 0 &&
 	    !replace_link(p->config, CONFIG_LINK))
-		console_print("rillctl needs --config %s here", p->config);
+		console_print("rillctl needs --config %s here",
+		    arena_take(shell_word(p->config)));
 	p->web_socket = arena_printf("%s/http.socket", p->sockets);
 	p->worker_socket = arena_printf("%s/worker.socket", p->sockets);
 	write_lighttpd_config(p);

@@ -24,6 +24,7 @@
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
 #include "lib/files/owner.h"
+#include "lib/shell_word.h"
 #include "store/process/log_fingerprint.h"
 
 #define KURRENTDB_FOLDER  "/var/lib/kurrentdb"
@@ -348,16 +349,16 @@ refuse_unwritable(const struct plan *p)
 	    "Either run `chown -R %u %s` as root, or choose another folder: %s",
 	    folder, cause,
 	    owner != NULL ? owner->pw_name : arena_printf("user %u", st.st_uid),
-	    geteuid(), geteuid(), folder, plan_hint(p, "data", "..."));
+	    geteuid(), geteuid(), arena_take(shell_word(folder)),
+	    plan_hint(p, "data", "..."));
 }
 
-/* lighttpd's configuration has no way to quote these. */
+/* They would break up the lines that name the folder. */
 static const char *
 require_plain(const char *path)
 {
-	if (strpbrk(path, "\"\\\n\r\t") != NULL)
-		console_die("DATA cannot contain quotes, backslashes or "
-			    "control characters");
+	if (strpbrk(path, "\n\r\t") != NULL)
+		console_die("DATA cannot contain tabs or line breaks");
 	return arena_printf("%s", path);
 }
 

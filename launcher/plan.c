@@ -34,16 +34,6 @@ search_path(const char *name)
 	return NULL;
 }
 
-/* Frees the path. */
-static const char *
-move_to_arena(char *path)
-{
-	const char *kept = arena_printf("%s", path);
-
-	free(path);
-	return kept;
-}
-
 /* In a build folder, the file "srcdir" beside rill names the source folder. */
 static const char *
 find_shared_files(void)
@@ -51,7 +41,7 @@ find_shared_files(void)
 	const char *build = program_path_build();
 
 	if (build == NULL)
-		return move_to_arena(program_path_installed(RILL_DATADIR));
+		return arena_take(program_path_installed(RILL_DATADIR));
 	return arena_read_file(arena_printf("%s/launcher/srcdir", build)).p;
 }
 
@@ -59,10 +49,10 @@ find_shared_files(void)
 static const char *
 find_lighttpd(void)
 {
-	const char *path = program_path_build() != NULL
-			       ? RILL_LIGHTTPD
-			       : move_to_arena(program_path_installed(
-				     RILL_SBINDIR "/lighttpd"));
+	const char *path =
+	    program_path_build() != NULL
+		? RILL_LIGHTTPD
+		: arena_take(program_path_installed(RILL_SBINDIR "/lighttpd"));
 
 	return access(path, X_OK) == 0 ? path : search_path("lighttpd");
 }
@@ -79,12 +69,12 @@ plan_find_programs(struct programs *p)
 {
 	const char *share = find_shared_files();
 
-	p->agent = move_to_arena(program_path_of(PROGRAM_AGENT));
-	p->connector = move_to_arena(program_path_of(PROGRAM_CONNECTOR));
-	p->gateway = move_to_arena(program_path_of(PROGRAM_GATEWAY));
-	p->rillctl = move_to_arena(program_path_of(PROGRAM_RILLCTL));
-	p->tether = move_to_arena(program_path_of(PROGRAM_TETHER));
-	p->worker = move_to_arena(program_path_of(PROGRAM_WORKER));
+	p->agent = arena_take(program_path_of(PROGRAM_AGENT));
+	p->connector = arena_take(program_path_of(PROGRAM_CONNECTOR));
+	p->gateway = arena_take(program_path_of(PROGRAM_GATEWAY));
+	p->rillctl = arena_take(program_path_of(PROGRAM_RILLCTL));
+	p->tether = arena_take(program_path_of(PROGRAM_TETHER));
+	p->worker = arena_take(program_path_of(PROGRAM_WORKER));
 	p->lighttpd_template = arena_printf("%s/www/lighttpd.conf.in", share);
 	p->web = arena_printf("%s/www/web", share);
 	p->projector = arena_printf("%s/projector/rill-projector.mjs", share);

@@ -11,6 +11,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/logging/log.h"
+#include "lib/shell_word.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/move.h"
 #include "store/process/log_fingerprint.h"
@@ -112,7 +113,7 @@ read_since_move(struct txn *tx, void *arg)
 static void
 advise_on_change(const struct conf *conf, const struct since_move *s)
 {
-	const char *dir = conf->data;
+	char *dir = shell_word(conf->data);
 
 	if (s->counters.floor != 0 || s->counters.position == 0) {
 		log_error("move",
@@ -141,6 +142,7 @@ advise_on_change(const struct conf *conf, const struct since_move *s)
 	log_error("move",
 	    "to serve Rill's store as it is, without what KurrentDB has "
 	    "written since, move the files chunk-* to another folder");
+	free(dir);
 }
 
 enum err

@@ -11,6 +11,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
+#include "lib/shell_word.h"
 #include "migrate/kurrentdb/epochs.h"
 #include "migrate/kurrentdb/folder.h"
 #include "store/process/log_fingerprint.h"
@@ -130,7 +131,7 @@ check_begun_move(struct plan *p)
 void
 move_plan_prepare(struct plan *p)
 {
-	const char *dir = p->store;
+	const char *dir = p->store, *word = arena_take(shell_word(dir));
 	int error;
 
 	if (!p->move.has_kurrentdbs_data)
@@ -155,14 +156,14 @@ move_plan_prepare(struct plan *p)
 		    "move in from the chunks, run `mv -T %s %s.old`; to serve "
 		    "the store as it is, move the files chunk-* to another "
 		    "folder",
-		    dir, error == EBADMSG ? "damaged" : strerror(error), dir,
-		    dir);
+		    dir, error == EBADMSG ? "damaged" : strerror(error), word,
+		    word);
 }
 
 void
 move_plan_prepare_ahead(struct plan *p)
 {
-	const char *dir = p->store;
+	const char *dir = p->store, *word = arena_take(shell_word(dir));
 	int error;
 
 	if ((p->move.source = move_state_source(dir)) == NULL)
@@ -172,7 +173,7 @@ move_plan_prepare_ahead(struct plan *p)
 		console_die(
 		    "there is a store in %s already, which may have taken "
 		    "appends. To move in again, first run `mv -T %s %s.old`",
-		    dir, dir, dir);
+		    dir, word, word);
 	if ((error = clear_staging(dir)) != 0 ||
 	    (error = move_state_set(dir, MOVE_AHEAD, true)) != 0)
 		console_die(

@@ -10,9 +10,9 @@
 #include "lib/buf.h"
 #include "lib/files/files.h"
 #include "lib/net/dotnet_roots.h"
+#include "lib/net/host_roots.h"
 
-#define SYSTEM_FOLDER "/etc/ssl/certs"
-#define SYSTEM_FILE   SYSTEM_FOLDER "/ca-certificates.crt"
+#define SYSTEM_FOLDER "/etc/ssl/certs" /* also without hashes in it */
 #define MAX_FILE      ((size_t)4 << 20)
 
 #define BEGIN "-----BEGIN CERTIFICATE-----"
@@ -115,13 +115,15 @@ add_folder_entry(void *arg, const char *name)
 void
 dotnet_roots_load(struct buf *pem)
 {
-	const char *file = getenv("SSL_CERT_FILE"),
-		   *folders = getenv("SSL_CERT_DIR");
+	const struct host_roots *host = host_roots_find();
+	const char *file = getenv("SSL_CERT_FILE"), /* which may be in DER */
+	    *folders = getenv("SSL_CERT_DIR");
 	struct slice each,
 	    rest = slice_str(folders != NULL ? folders : SYSTEM_FOLDER);
 	char *folder;
 
-	add_authorities(pem, file != NULL ? file : SYSTEM_FILE);
+	if (file != NULL || host->file != NULL)
+		add_authorities(pem, file != NULL ? file : host->file);
 	while (rest.n > 0) {
 		each = slice_take(&rest, ':');
 		folder = xstrndup(each.p, each.n);

@@ -6,6 +6,7 @@
 
 #include "lib/buf.h"
 #include "lib/logging/log.h"
+#include "lib/net/host_roots.h"
 #include "lib/net/http_client.h"
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;
@@ -42,13 +43,35 @@ http_client_collect(CURL *h, struct buf *body)
 	curl_easy_setopt(h, CURLOPT_WRITEDATA, body);
 }
 
+/* libcurl takes only one file.  If ca_file is bad, it is left to say so. */
+static void
+add_host_file(CURL *h, const char *ca_file, const char *host_file)
+{
+	struct buf pem = {0};
+
+	if (host_roots_append(&pem, ca_file) &&
+	    host_roots_append(&pem, host_file) && !buf_failed(&pem))
+		curl_easy_setopt(h, CURLOPT_CAINFO_BLOB,
+		    (&(struct curl_blob){pem.p, pem.n, CURL_BLOB_COPY}));
+	buf_fini(&pem);
+}
+
 static void
 set_trust(CURL *h, const struct http_policy *p)
 {
+	const struct host_roots *host = host_roots_find();
+
+	/* If there are none, libcurl's error names the file that it expects. */
+	if (host->file != NULL || host->folders != NULL) {
+		curl_easy_setopt(h, CURLOPT_CAINFO, host->file);
+		curl_easy_setopt(h, CURLOPT_CAPATH, host->folders);
+	}
 	if (p->ca_file != NULL && p->ca_file[0] != '\0') {
 		curl_easy_setopt(h, CURLOPT_CAINFO, p->ca_file);
 		if (p->only_ca_file)
 			curl_easy_setopt(h, CURLOPT_CAPATH, NULL);
+		else if (host->file != NULL && !host->is_file_in_folders)
+			add_host_file(h, p->ca_file, host->file);
 	}
 	if (p->trusts_any) {
 		curl_easy_setopt(h, CURLOPT_SSL_VERIFYPEER, 0L);

@@ -13,7 +13,7 @@
 
 struct buf;
 
-/* Zeroed, it connects directly and trusts the system's authorities. */
+/* Zeroed, it connects directly and trusts what host_roots.h finds. */
 struct http_policy {
 	const char *program; /* in User-Agent; NULL: "rill" */
 	bool uses_proxy;     /* the one that https_proxy and its like name */

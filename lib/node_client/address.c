@@ -11,6 +11,7 @@
 #include "lib/buf.h"
 #include "lib/hex.h"
 #include "lib/node_client/address.h"
+#include "lib/shell_word.h"
 #include "lib/terminal/text.h"
 
 #define DISCOVER "+discover"
@@ -327,13 +328,22 @@ print_connection(struct buf *b, const struct ctl_address *a)
 }
 
 static void
+add_argument(struct buf *b, const char *option, const char *value)
+{
+	char *word = shell_word(value);
+
+	buf_printf(b, " %s %s", option, word);
+	free(word);
+}
+
+static void
 print_url(struct buf *b, const struct ctl_address *a)
 {
 	buf_add_str(b, a->url);
 	if (a->login != NULL)
-		buf_printf(b, " --user %s", a->login);
+		add_argument(b, "--user", a->login);
 	if (a->has_tls && a->authorities != NULL)
-		buf_printf(b, " --cacert %s", a->authorities);
+		add_argument(b, "--cacert", a->authorities);
 }
 
 void

@@ -8,6 +8,7 @@
 
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
+#include "lib/net/host_roots.h"
 #include "lib/tls/bundle.h"
 #include "lib/tls/certificates.h"
 #include "lib/tls/local_node.h"
@@ -117,7 +118,7 @@ verify_server(X509_STORE_CTX *chain, void *easy)
 
 	if (has_local_key(server))
 		return 1;
-	SSL_CTX_set_default_verify_paths(SSL_get_SSL_CTX(ssl));
+	host_roots_load(SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl)));
 	if (local->tls->ca_file != NULL)
 		certificates_load_roots(
 		    SSL_get_SSL_CTX(ssl), local->tls->ca_file, why);

@@ -16,6 +16,7 @@
 #include "lib/config/conf.h"
 #include "lib/files/files.h"
 #include "lib/files/lifespan.h"
+#include "lib/shell_word.h"
 #include "lib/terminal/progress.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/store.h"
@@ -220,6 +221,7 @@ restore_folder(const struct ctl_args *args, const char *dir, const char *data)
 	    .arg = &found};
 	enum err e = restore_run(&r);
 	char at[CLOCK_TEXT_SIZE], remark[CLOCK_TEXT_SIZE + 10];
+	char *word = shell_word(data);
 	int status;
 
 	ctl_progress_end(&found.progress);
@@ -233,10 +235,11 @@ restore_folder(const struct ctl_args *args, const char *dir, const char *data)
 			ctl_text_fail(0,
 			    "the restored store is damaged: run `rillctl "
 			    "repair --data %s`",
-			    data);
+			    word);
 	} else {
 		status = ctl_text_fail(ctl_backup_exit(e), "%s", r.why);
 	}
+	free(word);
 	json_decref(found.messages);
 	return status;
 }

@@ -14,6 +14,7 @@
 
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
+#include "lib/shell_word.h"
 #include "lib/terminal/progress.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/store.h"
@@ -74,6 +75,8 @@ check_log_end(const char *dir, struct verify *v)
 static void
 advise_on_damage(const struct conf *conf)
 {
+	char *dir = shell_word(conf->data);
+
 	fflush(stdout);
 	if (conf->cluster == NULL)
 		ctl_text_fail(
@@ -85,7 +88,8 @@ advise_on_damage(const struct conf *conf)
 		    "start it again: it will copy the store from them. If no "
 		    "other node has a sound store, stop this one and run "
 		    "`rillctl repair`",
-		    conf->data, conf->data);
+		    dir, dir);
+	free(dir);
 }
 
 static enum err

@@ -30,7 +30,7 @@ def start_projector(backend, url):
     process = front.start(
         [shutil.which("nodejs") or shutil.which("node"),
          program / "rill-projector.mjs", "--config", backend.config,
-         "--url", url], backend.log)
+         "--url", url], backend.log, RILL_TETHER=str(backend.folder / "bin/rill-tether"))
     wait_until(lambda: "rill-projector: serves" in backend.log.read_text(),
                START_SECONDS, "rill-projector is there")
     return process

@@ -21,7 +21,8 @@ def node_behind_haproxy(fronts):
     for path in (program, *program.rglob("*")):
         path.chmod(0o755)
     projector = front.start([shutil.which("nodejs") or "node", program / "rill-projector.mjs",
-                             "--config", backend.config, "--url", node.base], backend.log)
+                             "--config", backend.config, "--url", node.base], backend.log,
+                            RILL_TETHER=str(backend.folder / "bin/rill-tether"))
     try:
         wait_until(lambda: "rill-projector: serves" in backend.log.read_text(), SECONDS, "rill-projector is there")
         yield node

@@ -60,7 +60,7 @@ class Confined(front.Backend):
         unit = self.folder / f"{program}.service"
         template = {**UNITS, "rill-connector": CONNECTOR_UNIT}.get(program, PROJECTOR_UNIT)
         unit.write_text(self.change(confine.filled_in(template)))
-        return Kept([sys.executable, confine.__file__, unit,
+        return Kept(["env", "-u", "RILL_TETHER", sys.executable, confine.__file__, unit,
                      self.folder / "root", front.other_user().pw_uid,
                      self.folder / "state", self.folder / "srv", *arguments],
                     self.folder, self.log, stdin)
@@ -69,6 +69,8 @@ class Confined(front.Backend):
         program = self.folder / "srv/projector"
         shutil.copytree(SOURCE / "projector", program)
         (program / "rill-projector.mjs").chmod(0o755)
+        (self.folder / "srv/launcher").mkdir()
+        shutil.copy(BUILD / "launcher/rill-tether", self.folder / "srv/launcher")
         (self.folder / "srv/rill-projector").symlink_to(
             "projector/rill-projector.mjs")
         return self.keep("rill-projector", subprocess.DEVNULL, "--url", url)

@@ -13,6 +13,8 @@ OWNERS = {
     "fcgi/worker/route.c": r"\br->as_kurrentdb =|as_kurrentdb = true[,}]|a->as_kurrentdb = true",
     "lib/array_size.h": r"sizeof\((\w+)\) / sizeof\((\*\1|\(?\1\)?\[0\])\)",
     "lib/net/fastcgi.c": r"contentLengthB[01]|\.padding =",
+    "lib/net/host_roots.c": r"_set_default_(verify_)?paths\([^3]|ca-certificates\.crt",
+    "lib/program_path.c": r'"/proc/self/exe"',
     "lib/net/http_client.c": r"\bcurl_(easy|global)_init\(|CURLOPT_PROXY\b",
     "lib/spawn.c": r"(?<![\w\"])(v?fork|posix_spawnp?|popen|exec[lv]p?e?)\([^2)]",
     "lib/thread.c": r"\bpthread_create\(\s*[\w&]",

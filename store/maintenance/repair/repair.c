@@ -12,6 +12,7 @@
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "lib/files/disposal.h"
+#include "lib/shell_word.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/data_files.h"
 #include "store/maintenance/backup/generations.h"
@@ -293,6 +294,7 @@ static void
 report_surroundings(struct repair *r)
 {
 	const char *dir = r->conf->data;
+	char *word = shell_word(dir);
 
 	if (files_have(dir, DATA_RAFT_FOLDER))
 		repair_report_add(r->report.losses,
@@ -301,13 +303,14 @@ report_surroundings(struct repair *r)
 		    "the other members are up, do not repair it: run `mv %s "
 		    "%s.failed` and start the node, which then copies their "
 		    "store.",
-		    dir, dir);
+		    word, word);
 	if (repair_report_has_loss(&r->report) && aside_folder_count(dir) > 0)
 		repair_report_add(r->report.notes,
 		    "Files that were set aside may have lost events: try "
 		    "`rillctl repair --dry-run %s/" DATA_SET_ASIDE_FOLDER
 		    "/NAME`.",
-		    dir);
+		    word);
+	free(word);
 }
 
 static enum err
