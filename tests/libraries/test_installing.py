@@ -20,6 +20,11 @@ import { Client, type Event } from "rill-event-store";
 const events: AsyncIterable<Event> = new Client().read("basket-1");
 // @ts-expect-error
 new Client().read(1);
+
+import { startStore, type TemporaryStore } from "rill-event-store/testing";
+const store: Promise<TemporaryStore> = startStore({ options: ["--tcp", "0"] });
+// @ts-expect-error
+startStore({ options: 1 });
 """
 
 

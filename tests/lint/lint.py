@@ -21,12 +21,13 @@ TOP = HERE.parent.parent
 KNOWN = "tests/lint/known"
 TOOLS = HERE / "node_modules/.bin"
 TYPES = [TOOLS / "tsc", "--allowJs", "--checkJs", "--strict"]
-CLIENT = "clients/javascript/rill.mjs"
-DECLARATIONS = "clients/javascript/rill.d.mts"
 IN_NODE = ["--target", "es2022", "--module", "nodenext", "--moduleResolution", "nodenext",
            "--lib", "es2022", "--typeRoots", HERE / "node_modules/@types", "--types", "node"]
 IN_BROWSER = ["--target", "es2022", "--module", "es2022", "--moduleResolution", "bundler",
               "--lib", "es2022,dom,dom.iterable"]
+# The modules that users import: where each runs, and its declarations for TypeScript.
+CLIENTS = {"clients/javascript/rill.mjs": (IN_BROWSER, "clients/javascript/rill.d.mts"),
+           "clients/javascript/testing.cjs": (IN_NODE, "clients/javascript/testing.d.cts")}
 
 Remark = collections.namedtuple("Remark", "file line rule text")
 
@@ -43,7 +44,7 @@ def scripts():
 def language(name):
     """Of a script: "shell", "python" or "javascript"; else None."""
     for ending, found in ((r"\.(sh|bash)(\.in)?", "shell"), (r"\.py", "python"),
-                          (r"\.m?js", "javascript")):
+                          (r"\.[cm]?js", "javascript")):
         if re.search(ending + "$", name):
             return found
     with open(TOP / name, "rb") as file:
@@ -90,17 +91,17 @@ def types(where, files, output=("--noEmit",)):
         yield Remark(found[1], found[2], "types", found[3])
 
 
-def client_types():
+def client_types(module, where, declarations):
     """The declarations for TypeScript are generated.  Stale ones are replaced, and fail."""
-    kept = TOP / DECLARATIONS
+    kept = TOP / declarations
     with tempfile.TemporaryDirectory() as folder:
-        yield from types(IN_BROWSER, [CLIENT],
+        yield from types(where, [module],
                          ["--declaration", "--emitDeclarationOnly", "--outDir", folder])
-        fresh = (f"// Generated from rill.mjs by `make lint`. Do not edit.\n"
+        fresh = (f"// Generated from {pathlib.Path(module).name} by `make lint`. Do not edit.\n"
                  f"{pathlib.Path(folder, kept.name).read_text()}")
     if kept.read_text() != fresh:
         kept.write_text(fresh)
-        yield Remark(DECLARATIONS, 1, "stale", "was out of date: commit the new version")
+        yield Remark(declarations, 1, "stale", "was out of date: commit the new version")
 
 
 def remarks(files):
@@ -110,8 +111,8 @@ def remarks(files):
     yield from shellcheck(kinds["shell"])
     yield from pyflakes(kinds["python"])
     yield from eslint(kinds["javascript"])
-    if CLIENT in files:
-        yield from client_types()
+    for module in CLIENTS.keys() & files:
+        yield from client_types(module, *CLIENTS[module])
     # What a source runs beside has no types: it takes whatever it is given.
     yield from types(IN_NODE, [name for name in kinds["javascript"]
                                if name.startswith(("connector/", "projector/", "clients/javascript/example"))
