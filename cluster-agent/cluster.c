@@ -28,6 +28,7 @@
 #include "lib/files/files.h"
 #include "lib/json/object.h"
 #include "lib/logging/log.h"
+#include "lib/net/node_socket.h"
 #include "store/problems/problems.h"
 #include "store/process/background_job.h"
 #include "store/process/ipc/agent_link.h"
@@ -414,5 +415,5 @@ cluster_stop(struct cluster *c)
 		consensus_halt(c->node.consensus);
 	while (!store_shut(c->node.store, DRAIN_MS))
 		log_warn("cluster", "waiting for a thread to leave the store");
-	files_remove(c->node.conf->data, DATA_CLUSTER_SOCKET);
+	node_socket_remove(c->node.conf->data, DATA_CLUSTER_SOCKET);
 }

@@ -18,6 +18,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/logging/log.h"
+#include "lib/net/node_socket.h"
 #include "lib/net/unix_socket.h"
 #include "lib/thread.h"
 #include "store/process/ipc/control.h"
@@ -235,7 +236,7 @@ control_start(struct control **out, const char *dir,
 	c->arg = arg;
 	c->dir = dir;
 	pthread_mutex_init(&c->mutex, NULL);
-	c->fd = unix_socket_listen(dir, DATA_AGENT_SOCKET, 0);
+	c->fd = node_socket_listen(dir, DATA_AGENT_SOCKET, 0);
 	e = c->fd < 0 ? ERR_IO : start_threads(c);
 	*out = c;
 	if (e == ERR_OK)
@@ -274,7 +275,7 @@ control_stop(struct control **cp)
 	for (i = 0; i < c->nclients; i++)
 		pthread_join(c->clients[i].thread, NULL);
 	if (c->fd >= 0) {
-		files_remove(c->dir, DATA_AGENT_SOCKET);
+		node_socket_remove(c->dir, DATA_AGENT_SOCKET);
 		close(c->fd);
 	}
 	pthread_mutex_destroy(&c->mutex);

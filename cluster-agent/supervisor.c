@@ -20,7 +20,9 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/files/ballast.h"
+#include "lib/files/file_system.h"
 #include "lib/logging/log.h"
+#include "lib/net/node_socket.h"
 #include "lib/shell_word.h"
 #include "lib/spawn.h"
 #include "lib/systemd.h"
@@ -79,18 +81,39 @@ static int
 claim_folder(struct supervisor *s)
 {
 	const char *dir = s->conf->data;
+	char why[FILE_SYSTEM_WHY_SIZE];
+	int error;
 
 	if (mkdir(dir, 0700) != 0 && errno != EEXIST)
 		return refuse_folder(dir, "created", errno);
 	if (custody_open(&s->custody, dir) != ERR_OK)
 		return refuse_folder(dir, "written", errno);
+	if (!file_system_check(dir, why)) {
+		log_error("agent", "%s", why);
+		return EX_CONFIG;
+	}
 	if (custody_claim(s->custody) != ERR_OK) {
 		log_error(
 		    "agent", "another rill-agent is already managing %s", dir);
 		return EX_TEMPFAIL;
 	}
+	if ((error = node_socket_place(dir)) != 0) {
+		log_error("agent", NODE_SOCKET_NOWHERE, dir, strerror(error));
+		return EX_CANTCREAT;
+	}
 	log_keep_recent(s->conf, true);
 	return EX_OK;
+}
+
+/* It stays if another of the node's programs has a socket there. */
+static void
+remove_runtime_folder(const char *dir)
+{
+	char *runtime = node_socket_runtime_folder(dir);
+
+	if (runtime != NULL)
+		rmdir(runtime);
+	free(runtime);
 }
 
 /* This runs in the child. */
@@ -238,8 +261,10 @@ supervisor_run(const struct conf *conf)
 	sigprocmask(SIG_BLOCK, &s.signals, NULL);
 	/* A write beyond the limit on a file's size fails, and kills nobody. */
 	signal(SIGXFSZ, SIG_IGN);
-	if ((status = claim_folder(&s)) == EX_OK)
+	if ((status = claim_folder(&s)) == EX_OK) {
 		status = supervise(&s);
+		remove_runtime_folder(conf->data);
+	}
 	custody_close(&s.custody);
 	return status == EX_OK && s.is_shut_down ? SUPERVISOR_SHUT_DOWN
 						 : status;

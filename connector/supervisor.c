@@ -19,7 +19,7 @@
 #include "lib/files/files.h"
 #include "lib/json/object.h"
 #include "lib/logging/log.h"
-#include "lib/net/unix_socket.h"
+#include "lib/net/node_socket.h"
 #include "lib/program_path.h"
 #include "lib/spawn.h"
 #include "lib/systemd.h"
@@ -285,7 +285,7 @@ watch_descriptors(struct node *n)
 	sigaddset(&set, SIGCHLD);
 	sigprocmask(SIG_BLOCK, &set, NULL);
 	n->watched[SIGNALS].fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-	n->watched[LISTENER].fd = unix_socket_listen(
+	n->watched[LISTENER].fd = node_socket_listen(
 	    n->conf->data, DATA_CONNECTOR_SOCKET, SOCK_NONBLOCK);
 	n->watched[SIGNALS].events = n->watched[LISTENER].events =
 	    CURL_WAIT_POLLIN;

@@ -27,9 +27,8 @@
 	"extforward.hap-PROXY = \"enable\"\n"               \
 	"extforward.hap-PROXY-ssl-client-verify = \"enable\""
 
-/* bin-path cannot have blanks, so it is a link in lighttpd's current folder. */
 #define SPAWN                                           \
-	"\"bin-path\" => \"./worker\",\n"               \
+	"\"bin-path\" => \"%s\",\n"                     \
 	"        \"bin-environment\" => (\n"            \
 	"            \"" CONF_LAUNCHED "\" => \"1\",\n" \
 	"            \"RILL_WORKER\" => \"%s\",\n"      \
@@ -193,14 +192,26 @@ escaped(const char *path)
 	return arena_replace(path, "\"", "\\\"");
 }
 
+/* bin-path cannot have blanks, so it is a link in lighttpd's current folder. */
+static const char *
+name_tether(const struct plan *p)
+{
+	const char *tether = p->programs.tether;
+
+	if (replace_link(tether, arena_printf("%s/worker", p->run)))
+		return "./worker";
+	if (strpbrk(tether, " \t") != NULL)
+		console_die("cannot create a symbolic link in %s: %m; without "
+			    "one, the path %s cannot have blanks",
+		    p->run, tether);
+	return tether;
+}
+
 static void
 write_lighttpd_config(struct plan *p)
 {
 	const char *text = arena_read_file(p->programs.lighttpd_template).p;
 
-	if (!replace_link(
-		p->programs.tether, arena_printf("%s/worker", p->run)))
-		console_die("cannot create a link in %s: %m", p->run);
 	if (p->is_make_run)
 		p->error_log = arena_printf("%s/lighttpd.log", p->run);
 	text = arena_replace(text, "@errorlog@",
@@ -216,8 +227,9 @@ write_lighttpd_config(struct plan *p)
 				     : escaped(p->programs.web));
 	text = arena_replace(text, "@socket@", escaped(p->worker_socket));
 	text = arena_replace(text, "@spawn@",
-	    arena_printf(SPAWN, escaped(p->programs.worker), escaped(p->config),
-		p->workers, p->workers));
+	    arena_printf(SPAWN, escaped(name_tether(p)),
+		escaped(p->programs.worker), escaped(p->config), p->workers,
+		p->workers));
 	/* Large bodies are spooled, and a container's root may be read-only. */
 	if (access("/var/tmp", W_OK) != 0)
 		text = arena_printf(

@@ -22,16 +22,15 @@
 #include "lib/files/ballast.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/files/lease.h"
 #include "lib/files/node_folder.h"
 #include "lib/files/owner.h"
+#include "lib/net/node_socket.h"
 #include "lib/shell_word.h"
 #include "store/process/log_fingerprint.h"
 
 #define KURRENTDB_FOLDER  "/var/lib/kurrentdb"
 #define EVENTSTORE_FOLDER "/var/lib/eventstore"
-
-/* A socket's path has at most 107 bytes, and ends in /worker.socket-N. */
-#define MAX_SOCKET_FOLDER 86
 
 static const char *
 below(const char *folder, const char *name)
@@ -464,7 +463,8 @@ rehearse_folders(struct plan *p)
 		refuse_unwritable(p);
 	}
 	check_generated_files(below(p->data, DATA_RUN_FOLDER));
-	p->run = p->sockets = temporary_folder_make(MAX_SOCKET_FOLDER);
+	p->store_sockets = p->store;
+	p->run = p->sockets = temporary_folder_make(NODE_SOCKET_MAX_FOLDER);
 }
 
 void
@@ -494,7 +494,46 @@ data_folder_prepare(struct plan *p)
 	}
 	p->store = real_store(p);
 	p->is_new_store = !node_folder_has_store(p->store);
-	p->sockets = strlen(p->run) > MAX_SOCKET_FOLDER
-			 ? temporary_folder_make(MAX_SOCKET_FOLDER)
-			 : p->run;
+	/* Before anything is written that a node elsewhere would read. */
+	if (!lease_acquire(p->store))
+		console_die("a node on another machine uses %s", p->store);
+}
+
+/* A files_each_f. */
+static bool
+remove_socket(void *folder, const char *name)
+{
+	files_remove(folder, name);
+	return true;
+}
+
+/* For on_exit(3). */
+static void
+remove_runtime_folder(int status, void *folder)
+{
+	(void)status;
+	files_each(folder, remove_socket, folder);
+	rmdir(folder);
+}
+
+void
+data_folder_place_sockets(struct plan *p)
+{
+	const int error = node_socket_place(p->store);
+	char *runtime, *kept;
+
+	if (error != 0)
+		console_die(NODE_SOCKET_NOWHERE, p->store, strerror(error));
+	if ((runtime = node_socket_runtime_folder(p->store)) != NULL) {
+		p->sockets = p->store_sockets = kept =
+		    arena_printf("%s", runtime);
+		free(runtime);
+		on_exit(remove_runtime_folder, kept);
+		return;
+	}
+	p->store_sockets = p->store;
+	p->sockets = strlen(p->run) <= NODE_SOCKET_MAX_FOLDER &&
+			     node_socket_fits_in(p->run)
+			 ? p->run
+			 : temporary_folder_make(NODE_SOCKET_MAX_FOLDER);
 }

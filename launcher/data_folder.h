@@ -16,4 +16,10 @@ void data_folder_choose(struct plan *);
 /* Give up root if the folder has another owner, and create what is missing. */
 void data_folder_prepare(struct plan *);
 
+/*
+ * Once the node has the folder to itself: choose the folders for its sockets.
+ * One outside the data folder is removed when rill exits.  Dies if it cannot.
+ */
+void data_folder_place_sockets(struct plan *);
+
 #endif

@@ -131,6 +131,7 @@ main(int argc, char **argv)
 		console_die("another %s, or a process that it left behind, "
 			    "still uses %s",
 		    plan.is_make_run ? "make run" : "rill", plan.data);
+	data_folder_place_sockets(&plan);
 	if (plan.move.is_ahead) {
 		move_plan_prepare_ahead(&plan);
 		return supervisor_move_ahead(&plan);

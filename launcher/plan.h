@@ -79,7 +79,8 @@ struct plan {
 	const char *data;           /* the node's folder */
 	const char *store;          /* that, or one inside it */
 	const char *run;            /* generated files */
-	const char *sockets;        /* the same, unless its path is too long */
+	const char *sockets;        /* the same, if they fit there */
+	const char *store_sockets;  /* see lib/net/node_socket.h */
 	bool is_new_store;          /* this start creates it */
 	struct plan_move move;
 

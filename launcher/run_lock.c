@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
 #include <signal.h>
@@ -14,6 +15,7 @@
 #include "launcher/console.h"
 #include "launcher/run_lock.h"
 #include "lib/clock.h"
+#include "lib/files/file_system.h"
 
 #define HANDOVER_MS 5000 /* for a node that is stopping */
 #define MAX_HOLDERS 1024
@@ -122,6 +124,9 @@ run_lock_take(const char *folder)
 
 	if (fd < 0)
 		console_die("cannot open %s: %m", path);
+	if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno != EWOULDBLOCK)
+		console_die(FILE_SYSTEM_LACKS, folder, FILE_SYSTEM_LOCKS,
+		    strerror(errno), FILE_SYSTEM_LOCKS_ADVICE);
 	if (!await_flock(fd, HANDOVER_MS) && !end_leftovers(fd, SIGTERM) &&
 	    !end_leftovers(fd, SIGKILL)) {
 		close(fd);

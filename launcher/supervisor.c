@@ -137,7 +137,7 @@ describe_projector(struct child *c, const struct plan *p)
 		child_add(c, "--no-spare", END);
 	add_options(c, p->projector_options);
 	/* Requests wait until the projector's socket replaces this file. */
-	if ((fd = files_open(p->store, DATA_PROJECTOR_SOCKET)) >= 0)
+	if ((fd = files_open(p->store_sockets, DATA_PROJECTOR_SOCKET)) >= 0)
 		close(fd);
 }
 

@@ -249,6 +249,13 @@ groups:
           runbook: docs/alerts.md#rilldisknearlyfull
           summary: Node {{ $labels.instance }} has less than a tenth of its disk, or less than 1 GiB, left.
 
+      - alert: RillLocksLocal
+        expr: rill_problem{kind="locks_local"} == 1
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/alerts.md#rilllockslocal
+          summary: The volume of {{ $labels.instance }} is mounted so that other machines do not see its locks.
+
       - alert: RillRequestsFailing
         expr: >-
           sum by (job, instance) (rate(rill_requests_total{status="5xx"}[5m]))

@@ -1,6 +1,6 @@
 // Serves requests of the node's workers: check a source, read its events, or do a dry run.
 
-import { chmodSync, constants, openSync, renameSync, rmSync } from "node:fs";
+import { chmodSync, constants, lstatSync, openSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
 import net from "node:net";
 
 import { runDry } from "./dry_run.mjs";
@@ -110,10 +110,24 @@ async function serve(node, socket, running) {
   }
 }
 
+/** Where the node's sockets are: see lib/net/node_socket.h.
+ * @param {string} data @returns {string} */
+function folderOfSockets(data) {
+  try {
+    const path = readFileSync(`${data}/sockets`, "utf8").split("\n")[0];
+    const { dev, ino } = statSync(data, { bigint: true }), found = lstatSync(path);
+    const name = `/rill-sockets-${found.uid}-${dev.toString(16)}-${BigInt.asUintN(64, ino).toString(16)}`;
+    return found.isDirectory() && path.endsWith(name) ? path : data;
+  } catch {
+    return data;
+  }
+}
+
 /** Listen on a socket that only the node's user can open.
- * @param {string} folder @param {import("./node.mjs").Node} node
+ * @param {string} data @param {import("./node.mjs").Node} node
  * @param {Running} running @returns {Promise<net.Server>} */
-export function serveWorkers(folder, node, running) {
+export function serveWorkers(data, node, running) {
+  const folder = folderOfSockets(data);
   // A socket's address has at most 107 bytes, however long the folder's is.
   const path = `/proc/self/fd/${openSync(folder, constants.O_RDONLY | constants.O_DIRECTORY)}/projector.socket`;
   // The last one's stays until then: where there is none, a node reports that the projector is missing.
@@ -123,7 +137,7 @@ export function serveWorkers(folder, node, running) {
   return new Promise((resolve, reject) => {
     server.on("error", reject);
     server.listen(draft, () => {
-      chmodSync(draft, 0o600);
+      chmodSync(draft, folder === data ? 0o600 : 0o1600); // a sticky file in /tmp is not cleaned up
       renameSync(draft, path);
       resolve(server);
     });

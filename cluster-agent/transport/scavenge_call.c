@@ -14,7 +14,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
-#include "lib/net/unix_socket.h"
+#include "lib/net/node_socket.h"
 #include "protocol/requests.pb-c.h"
 #include "store/events/protobuf.h"
 
@@ -194,7 +194,7 @@ scavenge_call_serve(
 
 	if (command == NULL)
 		return ERR_INVALID;
-	r.fd = unix_socket_connect(
+	r.fd = node_socket_connect(
 	    node->conf->data, DATA_AGENT_SOCKET, LINE_MS / 1000);
 	if (r.fd < 0) {
 		json_decref(command);

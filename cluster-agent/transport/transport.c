@@ -20,7 +20,7 @@
 #include "lib/config/text.h"
 #include "lib/files/data_folder.h"
 #include "lib/logging/log.h"
-#include "lib/net/unix_socket.h"
+#include "lib/net/node_socket.h"
 #include "lib/thread.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/ipc/control.h"
@@ -338,6 +338,6 @@ enum err
 transport_listen_locally(struct listener l, const char *dir)
 {
 	return start_acceptor(l,
-	    unix_socket_listen(dir, DATA_CLUSTER_SOCKET, 0), true,
+	    node_socket_listen(dir, DATA_CLUSTER_SOCKET, 0), true,
 	    DATA_CLUSTER_SOCKET);
 }

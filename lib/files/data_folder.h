@@ -51,11 +51,15 @@
 #define DATA_WORKERS          "workers"
 #define DATA_ROLE             "role"
 #define DATA_MASTER           "master"
+#define DATA_LEASE            "lease"   /* see lease.h */
+#define DATA_PROBE            "probe"   /* see file_system.h */
+#define DATA_SOCKETS          "sockets" /* see lib/net/node_socket.h */
 #define DATA_AGENT_SOCKET     "agent.socket"
 #define DATA_CLUSTER_SOCKET   "cluster.socket"
 #define DATA_PROJECTOR_SOCKET "projector.socket"
 #define DATA_PROJECTOR_KEY    "projector.key"
 #define DATA_CONNECTOR_SOCKET "connector.socket"
+#define DATA_FETCHER_SOCKET   DATA_CACHE_FOLDER "/requests"
 #define DATA_CONNECTOR_LOCK   "connector.lock"
 #define DATA_REACHED_FOLDER   "reached" /* see store/connectors/reached.h */
 

@@ -26,6 +26,18 @@ read_key(const char *path, char key[KEY_FILE_LENGTH + 1])
 	return n == KEY_FILE_LENGTH ? 0 : error;
 }
 
+/* As link(2).  NFS has only the first way, and FAT only the second. */
+static int
+publish_once(const char *draft, const char *path)
+{
+	if (link(draft, path) == 0)
+		return 0;
+	return errno == EPERM || errno == EOPNOTSUPP || errno == ENOSYS
+		   ? renameat2(
+			 AT_FDCWD, draft, AT_FDCWD, path, RENAME_NOREPLACE)
+		   : -1;
+}
+
 static int
 write_key(const char *path, bool replaces)
 {
@@ -43,7 +55,7 @@ write_key(const char *path, bool replaces)
 	base16_encode_update(key, sizeof(bytes), bytes);
 	errno = ENOSPC; /* for a short write */
 	if (write(fd, key, sizeof(key)) != sizeof(key) || fsync(fd) != 0 ||
-	    (replaces ? rename(draft, path) : link(draft, path)) != 0)
+	    (replaces ? rename(draft, path) : publish_once(draft, path)) != 0)
 		error = errno == EEXIST ? 0 : errno;
 out:
 	if (fd >= 0)

@@ -1,15 +1,11 @@
 #include "config.h"
 
-#include <fcntl.h>
-#include <libgen.h>
 #include <stdbool.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/alloc.h"
 #include "lib/files/lifespan.h"
+#include "lib/files/mount.h"
 #include "lib/slice.h"
 
 /* From the shortest to the longest. */
@@ -23,31 +19,6 @@ static const char *const shortfalls[LASTING] = {
 	"in the container's own layer, since no volume is mounted there",
     [OF_POD] = "on an emptyDir volume, which is removed with the pod"};
 
-/* As in /proc/self/mountinfo; -1: unknown.  statx(2) tells only since 5.8. */
-static int
-find_mount_id(const char *path)
-{
-	char *rest = xstrdup(path), *up = rest, line[64];
-	FILE *info = NULL;
-	int fd, id = -1;
-
-	while ((fd = open(up, O_PATH | O_DIRECTORY | O_CLOEXEC)) < 0 &&
-	       strlen(up) > 1)
-		up = dirname(up);
-	free(rest);
-	if (fd < 0)
-		return id;
-	snprintf(line, sizeof(line), "/proc/self/fdinfo/%d", fd);
-	if ((info = fopen(line, "re")) != NULL) {
-		while (fgets(line, sizeof(line), info) != NULL &&
-		       sscanf(line, "mnt_id: %d", &id) != 1)
-			continue;
-		fclose(info);
-	}
-	close(fd);
-	return id;
-}
-
 /* With btrfs or ZFS below it, only the engine's mark tells a container. */
 static bool
 is_layer(struct slice type)
@@ -58,29 +29,19 @@ is_layer(struct slice type)
 	       access("/run/.containerenv", F_OK) == 0;
 }
 
-/* The line is: id, parent, device, source folder, target, ... - type ... */
 static enum lifespan
-judge_mount(const char *line)
+judge_mount(const struct mount *m)
 {
-	const char *tail = strstr(line, " - ");
-	struct slice rest = slice_str(line), source = {0}, target, type;
-	int i;
+	const struct slice source = m->source;
 
-	for (i = 0; i < 4; i++)
-		source = slice_take(&rest, ' ');
-	target = slice_take(&rest, ' ');
-	if (tail == NULL || source.n == 0)
-		return LASTING;
-	rest = slice_str(tail + strlen(" - "));
-	type = slice_take(&rest, ' ');
 	if (memmem(source.p, source.n, "/systemd-private-", 17) != NULL)
 		return OF_UNIT;
 	if (memmem(source.p, source.n, "/kubernetes.io~empty-dir/", 25) != NULL)
 		return OF_POD;
-	if (slice_is(type, "tmpfs") || slice_is(type, "ramfs") ||
-	    slice_is(type, "devtmpfs"))
+	if (slice_is(m->type, "tmpfs") || slice_is(m->type, "ramfs") ||
+	    slice_is(m->type, "devtmpfs"))
 		return IN_MEMORY;
-	if (slice_is(target, "/") && is_layer(type))
+	if (slice_is(m->target, "/") && is_layer(m->type))
 		return OF_CONTAINER;
 	return LASTING;
 }
@@ -88,19 +49,11 @@ judge_mount(const char *line)
 static enum lifespan
 judge_folder(const char *path)
 {
-	const int id = find_mount_id(path);
-	FILE *mounts = id < 0 ? NULL : fopen("/proc/self/mountinfo", "re");
-	enum lifespan span = LASTING;
-	char *line = NULL;
-	size_t size = 0;
+	struct mount m;
+	const enum lifespan span =
+	    mount_find(&m, path) ? judge_mount(&m) : LASTING;
 
-	if (mounts == NULL)
-		return LASTING;
-	while (getline(&line, &size, mounts) > 0)
-		if (strtol(line, NULL, 10) == id)
-			span = judge_mount(line);
-	free(line);
-	fclose(mounts);
+	mount_fini(&m);
 	return span;
 }
 

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <stdatomic.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/files/files.h"
@@ -14,16 +15,28 @@ _Static_assert(ATOMIC_BOOL_LOCK_FREE == 2 && ATOMIC_INT_LOCK_FREE == 2 &&
 		   ATOMIC_LLONG_LOCK_FREE == 2,
     "processes can share atomics");
 
+/*
+ * Writing to a hole would end the process by SIGBUS when the disk is full.
+ * Without fallocate(2), glibc writes a zero where it has read one, which could
+ * undo another process's change; so a file that is complete is left alone.
+ */
+static int
+reserve(int fd, off_t at, off_t size)
+{
+	struct stat st;
+
+	if (at == 0 && fstat(fd, &st) == 0 && st.st_size == size &&
+	    fallocate(fd, 0, 0, size) != 0 && errno == EOPNOTSUPP)
+		return 0;
+	return posix_fallocate(fd, at, size);
+}
+
 void *
 mapped_part(int fd, off_t at, size_t size)
 {
 	void *mapped;
 
-	/*
-	 * Writing to a hole would end the process by SIGBUS when the disk is
-	 * full.
-	 */
-	if ((errno = posix_fallocate(fd, at, (off_t)size)) != 0)
+	if ((errno = reserve(fd, at, (off_t)size)) != 0)
 		return NULL;
 	mapped = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, at);
 	return mapped != MAP_FAILED ? mapped : NULL;

@@ -29,6 +29,7 @@
 #include "rillctl/options/args.h"
 #include "store/process/log_fingerprint.h"
 #include "store/process/move_state.h"
+#include "store/process/ipc/control.h"
 
 #define DEFAULT_PORT 2113
 
@@ -607,7 +608,8 @@ is_idle_copy(const struct conf *conf)
 	if (conf == NULL || !conf->is_relocated)
 		return false;
 	file_owner_adopt(conf->data);
-	return !ctl_store_has_agent(conf);
+	return !control_is_out_of_reach(conf->data) &&
+	       !ctl_store_has_agent(conf);
 }
 
 int

@@ -14,6 +14,13 @@
 #define LOOK_AGAIN_MS 20
 
 bool
+ctl_store_is_in_reach(const struct conf *conf)
+{
+	return !control_is_out_of_reach(conf->data) ||
+	       ctl_text_fail(false, CONTROL_OUT_OF_REACH);
+}
+
+bool
 ctl_store_has_agent(const struct conf *conf)
 {
 	struct custody *c;
@@ -28,7 +35,7 @@ ctl_store_has_agent(const struct conf *conf)
 		ctl_text_fail(0,
 		    "no agent is running for %s; start the node first",
 		    conf->data);
-	return alive;
+	return alive && ctl_store_is_in_reach(conf);
 }
 
 /* The agent lets others in a moment before it listens, so it is asked again. */

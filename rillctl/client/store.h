@@ -13,7 +13,10 @@ struct store;
 
 #define CTL_STORE_TIMEOUT_MS 10000 /* for an agent that is starting */
 
-/* Whether an agent runs; if not, that is said on standard error. */
+/* False, which is said on standard error: see control_is_out_of_reach(). */
+bool ctl_store_is_in_reach(const struct conf *);
+
+/* Whether an agent runs, within reach; if not, that is said likewise. */
 bool ctl_store_has_agent(const struct conf *);
 
 /*

@@ -19,6 +19,7 @@
 #include "migrate/switch/status.h"
 #include "rillctl/client/jobs.h"
 #include "rillctl/client/problems.h"
+#include "rillctl/client/store.h"
 #include "rillctl/client/store_reader.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
@@ -185,6 +186,8 @@ ctl_status(const struct ctl_args *args)
 	json_t *all, *problems;
 	int status;
 
+	if (!ctl_store_is_in_reach(conf))
+		return EX_UNAVAILABLE;
 	if (custody_open(&c, conf->data) != ERR_OK)
 		return ctl_text_fail(
 		    EX_NOINPUT, "%s: %s", conf->data, strerror(errno));

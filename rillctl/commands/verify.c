@@ -199,6 +199,8 @@ ctl_verify(const struct ctl_args *args)
 	int status;
 	enum err e;
 
+	if (!ctl_store_is_in_reach(conf))
+		return EX_UNAVAILABLE;
 	if (custody_open(&c, conf->data) != ERR_OK)
 		return ctl_text_fail(
 		    EX_NOINPUT, "%s: %s", conf->data, strerror(errno));

@@ -16,6 +16,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/lifespan.h"
+#include "lib/files/mount.h"
 #include "lib/json/object.h"
 #include "store/problems/checks.h"
 #include "store/problems/problems.h"
@@ -119,6 +120,25 @@ check_disk(struct problems *list, const char *dir)
 		problems_add(
 		    list, &(struct problem){.kind = PROBLEM_DISK_NEARLY_FULL,
 			      .cause = slice_str(cause)});
+}
+
+static void
+check_locks(struct problems *list, const char *dir)
+{
+	char cause[CAUSE_SIZE];
+	struct slice option;
+	struct mount m;
+
+	if (mount_find(&m, dir) &&
+	    (option = mount_local_locks_option(&m)).n > 0) {
+		snprintf(cause, sizeof(cause),
+		    "%s is on %.*s, mounted with %.*s.", dir, (int)m.type.n,
+		    m.type.p, (int)option.n, option.p);
+		problems_add(
+		    list, &(struct problem){.kind = PROBLEM_LOCKS_LOCAL,
+			      .cause = slice_str(cause)});
+	}
+	mount_fini(&m);
 }
 
 static void
@@ -296,6 +316,7 @@ problems_check_files(
 	check_segments(list, conf->data);
 	check_set_aside(list, conf->data);
 	check_disk(list, conf->data);
+	check_locks(list, conf->data);
 	if (role != NULL)
 		check_role(list, role);
 	if (!conf->copy) { /* the backups are the original's concern */

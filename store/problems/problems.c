@@ -50,6 +50,11 @@ static const struct kind_row {
 	"The disk is nearly full, and appends fail when it is full.",
 	"Free up space or enlarge the volume. `rillctl scavenge` removes "
 	"deleted and expired events."},
+    [PROBLEM_LOCKS_LOCAL] = {"locks_local", true, NULL,
+	"Other machines do not see this node's locks, so a second node could "
+	"corrupt the store.",
+	"Stop the node, and mount its volume without that option. NFS 4.1 "
+	"needs no other service for locks."},
     [PROBLEM_CONFLICT] = {"conflict", true, NULL,
 	"Nodes hold different histories, and you must choose one.",
 	"On the node that does not serve, `rillctl rebuild-cluster --force` "

@@ -14,6 +14,7 @@
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/files/lease.h"
 #include "lib/logging/log.h"
 #include "store/process/custody.h"
 #include "store/process/watchdog.h"
@@ -54,6 +55,8 @@
 #define FORSAKEN_MS (WATCHDOG_TIMEOUT_MS * 3 / 2)
 
 struct custody {
+	char *dir;
+	struct lease *lease;
 	int agent_fd;
 	int env_fd;
 	int workers_fd;
@@ -98,6 +101,7 @@ custody_open(struct custody **out, const char *dir)
 	struct custody *c = xcalloc(1, sizeof(*c));
 	int saved;
 
+	c->dir = xstrdup(dir);
 	c->slot = -1;
 	c->agent_fd = files_open(dir, DATA_AGENT_LOCK);
 	c->env_fd = files_open(dir, DATA_ENV_LOCK);
@@ -121,12 +125,14 @@ custody_close(struct custody **cp)
 	if (c->slot >= 0)
 		custody_leave(c);
 	watchdog_stop(&c->beat);
+	lease_release(&c->lease);
 	if (c->agent_fd >= 0)
 		close(c->agent_fd);
 	if (c->env_fd >= 0)
 		close(c->env_fd);
 	if (c->workers_fd >= 0)
 		close(c->workers_fd);
+	free(c->dir);
 	free(c);
 	*cp = NULL;
 }
@@ -134,7 +140,12 @@ custody_close(struct custody **cp)
 enum err
 custody_claim(struct custody *c)
 {
-	return try_lock(c->agent_fd, F_WRLCK, BYTE_ALIVE, 1);
+	enum err e = try_lock(c->agent_fd, F_WRLCK, BYTE_ALIVE, 1);
+
+	if (e == ERR_OK && c->lease == NULL &&
+	    (e = lease_hold(&c->lease, c->dir)) != ERR_OK)
+		unlock(c->agent_fd, BYTE_ALIVE, 1);
+	return e;
 }
 
 /* The last agent lives on for a moment when its parent was killed. */

@@ -56,7 +56,8 @@ void custody_close(struct custody **);
 
 /*
  * For the agent's parent: be the only agent, until custody_close().
- * ERR_TAKEN: another agent is alive.
+ * ERR_TAKEN: another agent is alive.  On a file server, this may take seconds:
+ * see lib/files/lease.h.
  */
 enum err custody_claim(struct custody *);
 

@@ -13,6 +13,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
+#include "lib/net/node_socket.h"
 #include "lib/net/unix_socket.h"
 #include "store/bdb/segments/chunk_cache.h"
 
@@ -178,11 +179,9 @@ chunk_cache_withdraw_miss(void)
 static bool
 send_request(const char *dir, const struct chunk_request *request)
 {
-	char *folder = xasprintf("%s/" DATA_CACHE_FOLDER, dir);
-	const int fd = unix_socket_connect(
-	    folder, CHUNK_CACHE_SOCKET, UNIX_SOCKET_NONBLOCKING);
+	const int fd = node_socket_connect(
+	    dir, DATA_FETCHER_SOCKET, UNIX_SOCKET_NONBLOCKING);
 
-	free(folder);
 	if (fd < 0)
 		return fd == -EAGAIN;
 	unix_socket_send(fd, slice((const char *)request, sizeof(*request)));

@@ -24,7 +24,6 @@
 #define BLOB_ID_SIZE 25 /* hexadecimal, with the NUL */
 #define CHUNK_BYTES  ((size_t)2 << 20)
 
-#define CHUNK_CACHE_SOCKET "requests"
 #define CHUNK_CACHE_FAILED ".failed"
 #define CHUNK_CACHE_MOVED  ".moved" /* the store has another file by now */
 

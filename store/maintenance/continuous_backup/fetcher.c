@@ -20,7 +20,7 @@
 #include "lib/files/files.h"
 #include "lib/logging/log.h"
 #include "lib/mutex.h"
-#include "lib/net/unix_socket.h"
+#include "lib/net/node_socket.h"
 #include "lib/thread.h"
 #include "store/bdb/segments/segment_array.h"
 #include "store/bdb/segments/segment_stub.h"
@@ -406,8 +406,7 @@ serve_requests(void *arg)
 static bool
 is_cache_file(const char *name)
 {
-	return strspn(name, "0123456789abcdef") == BLOB_ID_SIZE - 1 ||
-	       strcmp(name, CHUNK_CACHE_SOCKET) == 0;
+	return strspn(name, "0123456789abcdef") == BLOB_ID_SIZE - 1;
 }
 
 int
@@ -416,6 +415,7 @@ fetcher_remove_cache(const char *dir)
 	char *folder = xasprintf("%s/" DATA_CACHE_FOLDER, dir);
 	int error;
 
+	node_socket_remove(dir, DATA_FETCHER_SOCKET);
 	if ((error = segment_transfer_clear(folder)) == 0) /* of a mend */
 		error = disposal_remove_dir(folder, is_cache_file, PERMIT_NONE);
 	free(folder);
@@ -430,7 +430,7 @@ open_socket(struct fetcher *f)
 
 	if ((error = fetcher_remove_cache(f->dir)) == 0 &&
 	    (error = files_make_dir(folder)) == 0 &&
-	    (f->requests = unix_socket_listen(folder, CHUNK_CACHE_SOCKET, 0)) <
+	    (f->requests = node_socket_listen(f->dir, DATA_FETCHER_SOCKET, 0)) <
 		0)
 		error = -f->requests;
 	free(folder);

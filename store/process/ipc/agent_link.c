@@ -11,7 +11,7 @@
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/mutex.h"
-#include "lib/net/unix_socket.h"
+#include "lib/net/node_socket.h"
 #include "store/bdb/txn.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/ipc/channel.h"
@@ -90,7 +90,7 @@ get_channel(struct agent_link *l, struct channel *c)
 	}
 	mutex_unlock(&l->mutex);
 	if (c->fd < 0)
-		c->fd = unix_socket_connect(
+		c->fd = node_socket_connect(
 		    l->dir, DATA_CLUSTER_SOCKET, UNIX_SOCKET_NONBLOCKING);
 	c->max_bytes = FORWARD_MSG_MAX;
 	return c->fd >= 0;

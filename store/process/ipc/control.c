@@ -13,7 +13,9 @@
 #include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
+#include "lib/net/node_socket.h"
 #include "lib/net/unix_socket.h"
+#include "store/process/custody.h"
 #include "store/process/ipc/control.h"
 
 /* The errors that a command may end with; any other is told as "io". */
@@ -189,12 +191,29 @@ read_answer(struct control_call *c, struct control_reader *r)
 	return e;
 }
 
+bool
+control_is_out_of_reach(const char *dir)
+{
+	struct custody *c;
+	bool is;
+
+	if (!node_socket_is_out_of_reach(dir) ||
+	    custody_open(&c, dir) != ERR_OK)
+		return false;
+	/* An agent takes office after its sockets have been placed. */
+	is = custody_agent_in_office(c) && node_socket_is_out_of_reach(dir);
+	custody_close(&c);
+	return is;
+}
+
 /* There is no socket, or a dead agent left it; or this user may not open it. */
 static enum err
 refuse_connection(struct control_call *c, int error)
 {
 	if (error == ENOENT || error == ECONNREFUSED)
-		return fail_call(c, ERR_UNAVAILABLE, "No agent is running.");
+		return fail_call(c, ERR_UNAVAILABLE,
+		    control_is_out_of_reach(c->dir) ? CONTROL_OUT_OF_REACH
+						    : "No agent is running.");
 	snprintf(c->why, sizeof(c->why),
 	    "The agent's socket cannot be opened: %s.%s", strerror(error),
 	    error == EACCES ? " Use sudo, or run this as the node's user."
@@ -206,7 +225,7 @@ enum err
 control_ask(struct control_call *c)
 {
 	struct control_reader r = {
-	    .fd = unix_socket_connect(
+	    .fd = node_socket_connect(
 		c->dir, DATA_AGENT_SOCKET, UNIX_SOCKET_NO_TIMEOUT)};
 	enum err e;
 
@@ -255,7 +274,7 @@ control_hold(struct control_hold **out, const char *dir, const char *what,
 	enum err e;
 
 	h->reader.fd =
-	    unix_socket_connect(dir, DATA_AGENT_SOCKET, UNIX_SOCKET_NO_TIMEOUT);
+	    node_socket_connect(dir, DATA_AGENT_SOCKET, UNIX_SOCKET_NO_TIMEOUT);
 	if (h->reader.fd < 0)
 		e = refuse_connection(&c, -h->reader.fd);
 	else if (control_write(h->reader.fd, json_pack("{s:s, s:s}", "command",
@@ -316,7 +335,7 @@ size_t
 control_get_regions(const char *dir, int *fds, size_t max)
 {
 	const int fd =
-	    unix_socket_connect(dir, DATA_AGENT_SOCKET, REGIONS_TIMEOUT_S);
+	    node_socket_connect(dir, DATA_AGENT_SOCKET, REGIONS_TIMEOUT_S);
 	size_t n = 0;
 
 	if (fd < 0)

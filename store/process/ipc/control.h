@@ -107,4 +107,12 @@ enum err control_write(int fd, struct json_t *line);
 /* The word that stands for an error in a refusal. */
 const char *control_error_word(enum err);
 
+/* Whether an agent runs whose sockets this process cannot see. */
+bool control_is_out_of_reach(const char *dir);
+
+#define CONTROL_OUT_OF_REACH                                                \
+	"The node is running, but its volume cannot hold Unix sockets, so " \
+	"they are in a folder that is out of reach here. Run this in the "  \
+	"node's container, or mount one volume at /run/rill in both."
+
 #endif

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "lib/buf.h"
+#include "lib/net/node_socket.h"
 #include "lib/net/unix_socket.h"
 #include "store/process/ipc/sidecar.h"
 
@@ -21,7 +22,7 @@
 bool
 sidecar_is_running(const char *folder, const char *name)
 {
-	int fd = unix_socket_connect(folder, name, UNIX_SOCKET_NONBLOCKING);
+	int fd = node_socket_connect(folder, name, UNIX_SOCKET_NONBLOCKING);
 
 	if (fd >= 0)
 		close(fd);
@@ -38,7 +39,7 @@ send_line(int fd, const char *text)
 bool
 sidecar_responds(const char *folder, const char *name)
 {
-	const int fd = unix_socket_connect(folder, name, PROBE_S);
+	const int fd = node_socket_connect(folder, name, PROBE_S);
 	bool responds;
 	char byte;
 
@@ -53,7 +54,7 @@ sidecar_responds(const char *folder, const char *name)
 bool
 sidecar_accepts(const char *folder, const char *name)
 {
-	const int fd = unix_socket_connect(folder, name, PROBE_S);
+	const int fd = node_socket_connect(folder, name, PROBE_S);
 	bool accepts;
 	char byte;
 
@@ -71,7 +72,7 @@ send_notice(const char *folder, const char *name, json_t *notice, int timeout_s)
 {
 	char *text = json_dumps(notice, JSON_COMPACT);
 	const int fd =
-	    text != NULL ? unix_socket_connect(folder, name, timeout_s) : -1;
+	    text != NULL ? node_socket_connect(folder, name, timeout_s) : -1;
 
 	if (fd >= 0)
 		send_line(fd, text);
@@ -136,18 +137,18 @@ exchange(int fd, json_t *request, json_t **response)
 	return e;
 }
 
-/* As unix_socket_connect(), also where the node has been started just now. */
+/* As node_socket_connect(), also where the node has been started just now. */
 static int
 await_connection(const char *folder, const char *name)
 {
-	int fd = unix_socket_connect(folder, name, TIMEOUT_S);
+	int fd = node_socket_connect(folder, name, TIMEOUT_S);
 	int waited;
 
 	for (waited = 0; (fd == -ENOENT && waited < UNKNOWN_MS) ||
 			 (fd == -ECONNREFUSED && waited < START_MS);
 	     waited += POLL_MS) {
 		poll(NULL, 0, POLL_MS);
-		fd = unix_socket_connect(folder, name, TIMEOUT_S);
+		fd = node_socket_connect(folder, name, TIMEOUT_S);
 	}
 	return fd;
 }
