@@ -185,6 +185,7 @@ node_begin(struct node_call *c, const char *method, char *path, json_t *body)
 		init_call(c);
 	transfer_reset(c->node, t);
 	buf_reset(&c->response);
+	response_headers_collect(&c->headers, t->easy);
 	add_call_headers(c);
 	curl_easy_setopt(t->easy, CURLOPT_URL, url);
 	if (strcmp(method, "GET") == 0)
@@ -260,6 +261,7 @@ node_call_fini(struct node_call *c)
 {
 	transfer_fini(c->node, &c->transfer);
 	buf_fini(&c->response);
+	response_headers_fini(&c->headers);
 }
 
 char *

@@ -13,6 +13,7 @@
 
 #include "lib/buf.h"
 #include "lib/files/key_file.h"
+#include "lib/net/response_headers.h"
 
 #define NODE_RUNTIME "/connector-runtime"
 #define NODE_WATCHED 2
@@ -61,6 +62,7 @@ struct node_call {
 	const char *consumer; /* if it is a long poll of a group: its name */
 	struct transfer transfer;
 	struct buf response;
+	struct response_headers headers;
 };
 
 /* Start a request.  The path is freed; the body is dropped, and may be NULL. */

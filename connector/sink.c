@@ -47,12 +47,11 @@ sink_begin_fetch(const struct run *r, struct node_call *fetch, int64_t from)
 bool
 sink_end_fetch(struct run *r, struct node_call *fetch, int64_t *next)
 {
-	struct curl_header *header;
+	const char *position =
+	    response_headers_find(&fetch->headers, "ES-Position");
 
-	return (node_succeeded(fetch) &&
-		   curl_easy_header(fetch->transfer.easy, "ES-Position", 0,
-		       CURLH_HEADER, -1, &header) == CURLHE_OK &&
-		   json_int(slice_str(header->value), next)) ||
+	return (node_succeeded(fetch) && position != NULL &&
+		   json_int(slice_str(position), next)) ||
 	       run_blame_node(r, fetch);
 }
 

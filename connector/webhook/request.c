@@ -21,6 +21,12 @@
 #define MAX_HEADERS      60
 #define MAX_PAUSE_S      86400
 
+#if CURL_AT_LEAST_VERSION(7, 80, 0)
+#define URL_FAULT(code) curl_url_strerror(code)
+#else
+#define URL_FAULT(code) "it is malformed"
+#endif
+
 bool
 endpoint_init(struct endpoint *e, struct run *r)
 {
@@ -45,8 +51,8 @@ endpoint_init(struct endpoint *e, struct run *r)
 	curl_url_cleanup(parts);
 	r->is_fatal = code != CURLUE_OK;
 	return code == CURLUE_OK ||
-	       connector_refuse(r->why, "The URL cannot be used: %s.",
-		   curl_url_strerror(code));
+	       connector_refuse(
+		   r->why, "The URL cannot be used: %s.", URL_FAULT(code));
 }
 
 void
@@ -77,6 +83,7 @@ open_socket(void *arg, curlsocktype purpose, struct curl_sockaddr *to)
 	return CURL_SOCKET_BAD;
 }
 
+#if HTTP_CLIENT_CAN_WITHDRAW
 /*
  * A CURLOPT_PREREQFUNCTION.  Connecting can take seconds, and libcurl sends a
  * request again if it finds that its connection was closed.
@@ -108,14 +115,32 @@ seconds_of(const char *span)
 }
 
 static void
+guard_connections(struct webhook_request *w, json_t *s)
+{
+	CURL *easy = w->transfer.easy;
+
+	curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, check_freshness);
+	curl_easy_setopt(easy, CURLOPT_PREREQDATA, w);
+	curl_easy_setopt(easy, CURLOPT_MAXLIFETIME_CONN,
+	    seconds_of(setting_text(s, "pooledConnectionLifetime")));
+}
+#else
+/* connector_settings_check() refuses every webhook in such a build. */
+static void
+guard_connections(struct webhook_request *w, json_t *s)
+{
+	(void)w, (void)s;
+	abort();
+}
+#endif
+
+static void
 set_credentials(CURL *easy, json_t *s)
 {
 	const char *ca = setting_text(s, "tls:ca");
-	struct curl_blob roots = {
-	    (void *)(uintptr_t)ca, strlen(ca), CURL_BLOB_COPY};
 
 	if (*ca != '\0') {
-		curl_easy_setopt(easy, CURLOPT_CAINFO_BLOB, &roots);
+		http_client_trust(easy, slice_str(ca));
 		curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
 	}
 	if (setting_is(s, "authentication:method", "Basic")) {
@@ -145,16 +170,13 @@ request_init(struct webhook_request *w, const struct endpoint *e)
 	curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, method);
 	curl_easy_setopt(easy, CURLOPT_OPENSOCKETFUNCTION, open_socket);
 	curl_easy_setopt(easy, CURLOPT_OPENSOCKETDATA, w);
-	curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, check_freshness);
-	curl_easy_setopt(easy, CURLOPT_PREREQDATA, w);
 	/* A response may echo secrets, or come from an internal service. */
 	http_client_collect(easy, NULL);
 	curl_easy_setopt(easy, CURLOPT_TIMEOUT,
 	    (long)setting_number(s, "resilience:commandTimeout"));
 	curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT,
 	    (long)setting_number(s, "resilience:connectionTimeout"));
-	curl_easy_setopt(easy, CURLOPT_MAXLIFETIME_CONN,
-	    seconds_of(setting_text(s, "pooledConnectionLifetime")));
+	guard_connections(w, s);
 	set_credentials(easy, s);
 	free(method);
 }

@@ -24,6 +24,7 @@
 #include "lib/cgroup.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/entropy.h"
 #include "lib/identity.h"
 #include "lib/logging/log.h"
 #include "lib/memory_limit.h"
@@ -392,7 +393,7 @@ hide_credentials(struct request *r, const struct basic *basic)
 	struct basic masked = *basic;
 
 	request_wipe_header(r, HEADER_AUTHORIZATION);
-	secret_random(&r->poll.once, sizeof(r->poll.once));
+	entropy_fill(&r->poll.once, sizeof(r->poll.once));
 	credentials_mask(
 	    r->server->auth->credentials, r->poll.once, masked.text, n);
 	/* libfcgi's own copy, which is ours to write to. */

@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/random.h>
 
 #include "fcgi/auth/credentials.h"
 #include "fcgi/server/header.h"
 #include "lib/be.h"
+#include "lib/entropy.h"
 #include "lib/identity.h"
 #include "lib/logging/log.h"
 #include "lib/mutex.h"
@@ -112,16 +112,6 @@ secret_free(void *p, size_t n)
 	munmap(p, n);
 }
 
-void
-secret_random(void *p, size_t n)
-{
-	/* Up to 256 bytes come at once, or not at all. */
-	if (getrandom(p, n, 0) == (ssize_t)n)
-		return;
-	log_error("auth", "reading random bytes: %s", strerror(errno));
-	abort();
-}
-
 struct credentials *
 credentials_new(void)
 {
@@ -129,9 +119,9 @@ credentials_new(void)
 	unsigned char key[SHA256_DIGEST_SIZE];
 
 	mutex_init(&c->mutex);
-	secret_random(key, sizeof(key));
+	entropy_fill(key, sizeof(key));
 	hmac_sha256_set_key(&c->keyed, sizeof(key), key);
-	secret_random(key, UMAC_KEY_SIZE);
+	entropy_fill(key, UMAC_KEY_SIZE);
 	umac128_set_key(&c->for_tokens, key);
 	explicit_bzero(key, sizeof(key));
 	return c;

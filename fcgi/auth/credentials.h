@@ -60,9 +60,6 @@ void basic_encode(char *header, const uint8_t *bytes, size_t n);
 /* Leave nothing of it in memory, whatever these said. */
 void basic_wipe(struct basic *);
 
-/* n random bytes that nobody can guess. */
-void secret_random(void *, size_t n);
-
 /* What stands for a login and a password together. */
 struct credential {
 	unsigned char digest[32];

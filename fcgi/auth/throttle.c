@@ -10,6 +10,7 @@
 #include "fcgi/auth/throttle.h"
 #include "lib/alloc.h"
 #include "lib/be.h"
+#include "lib/entropy.h"
 #include "lib/logging/log.h"
 #include "lib/mutex.h"
 
@@ -63,7 +64,7 @@ throttle_new(void)
 	    .what = "failed logins",
 	    .period_ms = REPORT_MS,
 	    .most = MAX_REPORTS};
-	secret_random(key, sizeof(key));
+	entropy_fill(key, sizeof(key));
 	hmac_sha256_set_key(&t->keyed, sizeof(key), key);
 	return t;
 }

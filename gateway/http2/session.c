@@ -135,6 +135,14 @@ on_stream_closed(nghttp2_session *h2, int32_t id, uint32_t error, void *data)
 	return 0;
 }
 
+/*
+ * NULL if the library has no such limit.  It came with 1.57, and distributions
+ * add it to older versions, even after Rill was built.  MAX_EARLY_RESETS holds
+ * either way.
+ */
+void nghttp2_option_set_stream_reset_rate_limit(
+    nghttp2_option *, uint64_t burst, uint64_t rate) __attribute__((weak));
+
 static void
 configure(nghttp2_session_callbacks *callbacks, nghttp2_option *option)
 {
@@ -157,8 +165,9 @@ configure(nghttp2_session_callbacks *callbacks, nghttp2_option *option)
 	nghttp2_option_set_no_closed_streams(option, 1);
 	nghttp2_option_set_max_outbound_ack(option, MAX_ACKS);
 	/* Its own limit would end the connection, with all other calls. */
-	nghttp2_option_set_stream_reset_rate_limit(
-	    option, UINT32_MAX, UINT32_MAX);
+	if (nghttp2_option_set_stream_reset_rate_limit != NULL)
+		nghttp2_option_set_stream_reset_rate_limit(
+		    option, UINT32_MAX, UINT32_MAX);
 }
 
 /* Returns 0, or an error of nghttp2. */

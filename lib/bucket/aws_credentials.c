@@ -30,7 +30,7 @@
 struct credential_search {
 	struct bucket *bucket;
 	const char *region;
-	CURL *curl;
+	struct http_session session;
 	struct buf response;
 	struct aws_credentials found;
 };
@@ -115,7 +115,7 @@ call_service(struct credential_search *s, struct http_call *c, char *url)
 	xmlDoc *doc;
 	enum err e;
 
-	c->curl = s->curl;
+	c->session = &s->session;
 	c->url = url;
 	c->response = &s->response;
 	if ((e = http_call_run(c, s->bucket)) == ERR_OK && c->status != 200) {
@@ -370,10 +370,10 @@ aws_credentials_refresh(
 
 	if (clock_boot_ms() < c->refresh_ms)
 		return ERR_OK;
-	s.curl = http_client_new(&(struct http_policy){0});
+	s.session.curl = http_client_new(&(struct http_policy){0});
 	if ((e = search_sources(&s)) == ERR_OK)
 		*c = s.found;
-	curl_easy_cleanup(s.curl);
+	http_session_fini(&s.session);
 	buf_fini(&s.response);
 	explicit_bzero(&s.found, sizeof(s.found));
 	left_ms =

@@ -12,6 +12,7 @@
 #include "lib/be.h"
 #include "lib/bucket/envelope.h"
 #include "lib/encoding.h"
+#include "lib/entropy.h"
 
 #define MAGIC       "Rill\1"
 #define AT_FLAGS    5
@@ -122,7 +123,7 @@ envelope_seal(struct buf *b, const struct envelope *e, struct slice contents)
 			     (e->compresses ? IS_COMPRESSED : 0));
 	derive_bytes(
 	    (uint8_t *)p + AT_KEY_ID, KEY_ID_SIZE, e->key, slice_str("id"));
-	arc4random_buf(p + AT_SALT, SALT_SIZE);
+	entropy_fill(p + AT_SALT, SALT_SIZE);
 	if (e->compresses)
 		n = ZSTD_compress(
 		    p + HEADER_SIZE, n, contents.p, contents.n, ZSTD_LEVEL);

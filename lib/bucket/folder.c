@@ -19,6 +19,7 @@
 
 #include "lib/alloc.h"
 #include "lib/bucket/driver.h"
+#include "lib/entropy.h"
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
 
@@ -259,7 +260,7 @@ put_file(struct bucket *b, const char *key, struct slice bytes,
 	enum err e;
 	int error;
 
-	arc4random_buf(&nonce, sizeof(nonce));
+	entropy_fill(&nonce, sizeof(nonce));
 	snprintf(version, sizeof(version), "%llx", (unsigned long long)nonce);
 	draft = path_of(b, key, version);
 	if ((error = write_draft(b, draft, bytes)) == 0)

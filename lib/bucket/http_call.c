@@ -22,6 +22,13 @@
 #define BUFFER_BYTES  (256L << 10)
 
 void
+http_session_fini(struct http_session *s)
+{
+	curl_easy_cleanup(s->curl);
+	response_headers_fini(&s->headers);
+}
+
+void
 http_call_add_header(struct http_call *c, const char *name, const char *value)
 {
 	char *line = xasprintf("%s: %s", name, value);
@@ -47,7 +54,7 @@ on_progress(
 static void
 set_transport(const struct http_call *c, struct bucket *b)
 {
-	CURL *h = c->curl;
+	CURL *h = c->session->curl;
 
 	http_client_reset(h, &(struct http_policy){.uses_proxy = !c->is_local,
 				 .ca_file = getenv("AWS_CA_BUNDLE")});
@@ -68,7 +75,7 @@ static enum err
 transfer(struct http_call *c, struct bucket *b)
 {
 	char detail[CURL_ERROR_SIZE] = "";
-	CURL *h = c->curl;
+	CURL *h = c->session->curl;
 	CURLcode code;
 
 	buf_reset(c->response);
@@ -82,6 +89,7 @@ transfer(struct http_call *c, struct bucket *b)
 	curl_easy_setopt(h, CURLOPT_URL, c->url);
 	curl_easy_setopt(h, CURLOPT_HTTPHEADER, c->headers);
 	http_client_collect(h, c->response);
+	response_headers_collect(&c->session->headers, h);
 	curl_easy_setopt(h, CURLOPT_ERRORBUFFER, detail);
 	code = curl_easy_perform(h);
 	curl_easy_setopt(h, CURLOPT_ERRORBUFFER, NULL);
@@ -122,7 +130,7 @@ http_call_follow_clock(
     const struct http_call *c, struct bucket *b, const xmlNode *error)
 {
 	const struct slice code = slice_str(xml_child_text(error, "Code"));
-	time_t now = curl_getdate(http_call_header(c->curl, "Date"), NULL);
+	time_t now = curl_getdate(http_call_header(c->session, "Date"), NULL);
 	int64_t ticks;
 
 	if (clock_parse(&ticks, slice_str(xml_child_text(error, "ServerTime"))))
@@ -137,14 +145,11 @@ http_call_follow_clock(
 }
 
 const char *
-http_call_header(CURL *curl, const char *name)
+http_call_header(const struct http_session *s, const char *name)
 {
-	struct curl_header *h;
+	const char *value = response_headers_find(&s->headers, name);
 
-	return curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &h) ==
-		       CURLHE_OK
-		   ? h->value
-		   : "";
+	return value != NULL ? value : "";
 }
 
 void

@@ -10,11 +10,20 @@
 #include <libxml/tree.h>
 
 #include "lib/bucket/bucket.h"
+#include "lib/net/response_headers.h"
 
 struct aws_credentials;
 
+/* What outlasts a call.  The owner sets curl, and zeroes the rest. */
+struct http_session {
+	CURL *curl;                      /* it keeps connections */
+	struct response_headers headers; /* of the last response */
+};
+
+void http_session_fini(struct http_session *);
+
 struct http_call {
-	CURL *curl; /* borrowed; it keeps connections and response headers */
+	struct http_session *session; /* borrowed */
 	const char *method, *url;
 	struct curl_slist *headers; /* freed by the call */
 	struct slice body;
@@ -42,7 +51,7 @@ bool http_call_follow_clock(
     const struct http_call *, struct bucket *, const xmlNode *error);
 
 /* A header of the last response, borrowed until the next call; else "". */
-const char *http_call_header(CURL *, const char *name);
+const char *http_call_header(const struct http_session *, const char *name);
 
 /* Add a text, percent-encoded as signatures need it, but for these bytes. */
 void http_call_escape(struct buf *, const char *text, const char *kept);

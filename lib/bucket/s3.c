@@ -37,7 +37,7 @@ is_asked_range(const struct s3_client *c, uint64_t offset, size_t length)
 {
 	const uint64_t end = offset + c->response.n;
 	struct slice size =
-	    slice_str(http_call_header(c->curl, "Content-Range"));
+	    slice_str(http_call_header(&c->session, "Content-Range"));
 	char expected[64];
 
 	if (size.n == 0) /* the server does not say which it is */

@@ -14,6 +14,7 @@
 #include "lib/bucket/s3_client.h"
 #include "lib/bucket/s3_redirect.h"
 #include "lib/clock.h"
+#include "lib/entropy.h"
 #include "lib/net/http_client.h"
 
 #define FIRST_PAUSE_MS 25
@@ -134,7 +135,7 @@ s3_client_open(struct bucket *b)
 	if (!is_plain_name(c->region))
 		return bucket_fail(b, ERR_INVALID,
 		    "\"%s\" is not the name of a region.", c->region);
-	c->curl = http_client_new(&(struct http_policy){0});
+	c->session.curl = http_client_new(&(struct http_policy){0});
 	return check_encryption(b, c);
 }
 
@@ -143,7 +144,7 @@ s3_client_close(void *client)
 {
 	struct s3_client *c = client;
 
-	curl_easy_cleanup(c->curl);
+	http_session_fini(&c->session);
 	buf_fini(&c->response);
 	free(c->name);
 	free(c->prefix);
@@ -240,7 +241,8 @@ add_headers(struct s3_exchange *x, const struct s3_client *c)
 static bool
 follow_region(struct s3_client *c, const xmlNode *error)
 {
-	const char *region = http_call_header(c->curl, "x-amz-bucket-region");
+	const char *region =
+	    http_call_header(&c->session, "x-amz-bucket-region");
 
 	if (region[0] == '\0')
 		region = xml_child_text(error, "Region");
@@ -279,7 +281,7 @@ explain_status(struct bucket *b, const struct http_call *call)
 	xmlDoc *doc = http_call_xml(buf_slice(call->response));
 	const xmlNode *error = xmlDocGetRootElement(doc);
 	const char *code = xml_child_text(error, "Code");
-	const char *elsewhere = http_call_header(c->curl, "Location");
+	const char *elsewhere = http_call_header(&c->session, "Location");
 	const enum err e =
 	    follow_region(c, error) || http_call_follow_clock(call, b, error)
 		? ERR_BUSY
@@ -304,7 +306,7 @@ explain_status(struct bucket *b, const struct http_call *call)
 struct slice
 s3_client_etag(const struct s3_client *c)
 {
-	const char *text = http_call_header(c->curl, "ETag");
+	const char *text = http_call_header(&c->session, "ETag");
 
 	text += text[0] == '"';
 	return slice(text, strcspn(text, "\""));
@@ -322,7 +324,7 @@ proves_put(const struct s3_client *c, const struct s3_exchange *x)
 		return true;
 	return etag.n > 0 && x->call.response->n == 0 &&
 	       slice_starts(slice_str(http_call_header(
-				c->curl, "x-amz-server-side-encryption")),
+				&c->session, "x-amz-server-side-encryption")),
 		   "aws:kms");
 }
 
@@ -332,7 +334,7 @@ is_object(const struct s3_client *c)
 {
 	const struct slice etag = s3_client_etag(c);
 	const struct slice type =
-	    slice_str(http_call_header(c->curl, "Content-Type"));
+	    slice_str(http_call_header(&c->session, "Content-Type"));
 
 	return etag.n > 0 && !slice_is(etag, "W/") &&
 	       !slice_starts(type, "text/html") &&
@@ -382,8 +384,8 @@ follow_redirect(struct s3_client *c, struct s3_exchange *x)
 
 	if ((status != 301 && status != 302 && status != 307 &&
 		status != 308) ||
-	    curl_easy_getinfo(c->curl, CURLINFO_REDIRECT_URL, &location) !=
-		CURLE_OK ||
+	    curl_easy_getinfo(c->session.curl, CURLINFO_REDIRECT_URL,
+		&location) != CURLE_OK ||
 	    location == NULL ||
 	    (location = s3_redirect_follow(x->call.url, location)) == NULL)
 		return false;
@@ -412,7 +414,7 @@ send_once(struct bucket *b, struct s3_exchange *x, struct buf *url)
 	if (buf_failed(url))
 		return bucket_fail(
 		    b, buf_error(url), "There is no memory for a request.");
-	x->call = (struct http_call){.curl = c->curl,
+	x->call = (struct http_call){.session = &c->session,
 	    .method = r->method,
 	    .url = url->p,
 	    .body = r->body,
@@ -453,8 +455,7 @@ s3_client_send(struct bucket *b, struct s3_request *r)
 	while ((e = try_request(b, r)) == ERR_BUSY && tries < b->retries) {
 		pauses = 1U << MIN(tries, MAX_DOUBLINGS);
 		tries++;
-		for (pauses += arc4random_uniform(pauses); pauses > 0;
-		     pauses--) {
+		for (pauses += entropy_below(pauses); pauses > 0; pauses--) {
 			if ((e = bucket_proceed(b)) != ERR_OK)
 				return e;
 			clock_sleep_ms(FIRST_PAUSE_MS);

@@ -14,7 +14,7 @@ struct s3_client {
 	char *endpoint; /* NULL: AWS */
 	char *region;
 	char *sse, *kms_key_id; /* NULL: as the bucket has it by default */
-	CURL *curl;
+	struct http_session session;
 	struct aws_credentials credentials;
 	struct buf response;
 };

@@ -18,6 +18,7 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/entropy.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
 #include "lib/files/scratch_folder.h"
@@ -215,8 +216,8 @@ scratch_folder_claim(struct scratch_folder *s, int64_t wait_ms)
 
 	assert(!s->is_claimed);
 	s->lock = s->in_use = -1;
-	snprintf(
-	    s->name, sizeof(s->name), DATA_DRILL_PREFIX "%08x", arc4random());
+	snprintf(s->name, sizeof(s->name), DATA_DRILL_PREFIX "%08x",
+	    entropy_below(UINT32_MAX));
 	if (s->data != NULL)
 		e = claim_home(s, wait_ms);
 	else if (s->parent == NULL)

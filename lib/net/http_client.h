@@ -11,6 +11,14 @@
 #include <curl/curl.h>
 #include <stdbool.h>
 
+#include "lib/slice.h"
+
+/*
+ * Only since 7.80 can a request be withdrawn just before it is sent.  Webhooks
+ * need that, or they could deliver an event after its erasure.
+ */
+#define HTTP_CLIENT_CAN_WITHDRAW CURL_AT_LEAST_VERSION(7, 80, 0)
+
 struct buf;
 
 /* Zeroed, it connects directly and trusts what host_roots.h finds. */
@@ -20,6 +28,7 @@ struct http_policy {
 	const char *ca_file; /* more authorities; may be NULL or empty */
 	bool only_ca_file;   /* with that file, the system's are not trusted */
 	bool trusts_any;     /* no certificate is checked */
+	bool stays_on_tls;   /* if it follows redirects: only those to HTTPS */
 };
 
 /* The caller frees them with curl_easy_cleanup() and curl_multi_cleanup(). */
@@ -28,6 +37,9 @@ CURLM *http_client_new_multi(void);
 
 /* Forget all options of a handle, but keep its connections. */
 void http_client_reset(CURL *, const struct http_policy *);
+
+/* Trust these certificates in place of a file's.  The text is copied. */
+void http_client_trust(CURL *, struct slice pem);
 
 /*
  * Append each response's body to a buf; beyond its limit, the transfer fails

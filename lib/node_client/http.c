@@ -17,6 +17,7 @@
 #include "lib/config/conf.h"
 #include "lib/json/object.h"
 #include "lib/net/http_client.h"
+#include "lib/net/response_headers.h"
 #include "lib/node_client/address.h"
 #include "lib/node_client/http.h"
 #include "lib/node_client/refusal.h"
@@ -46,6 +47,7 @@ struct ctl_http {
 	size_t n, at;                  /* which of them is asked */
 	size_t untried;                /* since the last wait */
 	bool is_grpc, has_tls, has_login, has_token, is_guess;
+	struct response_headers headers;
 	struct ctl_progress progress;
 	int64_t failing_since; /* clock_mono_ms(); 0: the last call went well */
 	int64_t wait_ms;       /* before the next try */
@@ -206,6 +208,7 @@ ctl_http_close(struct ctl_http **h)
 	ctl_progress_end(&(*h)->progress);
 	curl_easy_cleanup((*h)->easy);
 	curl_multi_cleanup((*h)->multi);
+	response_headers_fini(&(*h)->headers);
 	while ((*h)->n > 0)
 		free((*h)->urls[--(*h)->n]);
 	free(*h);
@@ -478,6 +481,7 @@ perform(struct ctl_http *h, struct exchange *x)
 	curl_easy_setopt(h->easy, CURLOPT_WRITEFUNCTION, on_bytes);
 	curl_easy_setopt(h->easy, CURLOPT_WRITEDATA, x);
 	curl_easy_setopt(h->easy, CURLOPT_ERRORBUFFER, x->error);
+	response_headers_collect(&h->headers, h->easy);
 	h->last_byte_ms = clock_mono_ms();
 	code = run_transfer(h, x);
 	curl_easy_setopt(h->easy, CURLOPT_ERRORBUFFER, NULL);
@@ -800,12 +804,7 @@ ctl_http_document(struct ctl_http *h, struct ctl_call *call, int64_t timeout_ms,
 const char *
 ctl_http_header(struct ctl_http *h, const char *name)
 {
-	struct curl_header *found;
-
-	if (curl_easy_header(h->easy, name, 0, CURLH_HEADER | CURLH_TRAILER, -1,
-		&found) != CURLHE_OK)
-		return NULL;
-	return found->value;
+	return response_headers_find(&h->headers, name);
 }
 
 char *

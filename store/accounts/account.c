@@ -11,6 +11,7 @@
 #include "store/access/system_damage.h"
 #include "store/accounts/account.h"
 #include "lib/alloc.h"
+#include "lib/entropy.h"
 #include "lib/identity.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
@@ -513,7 +514,7 @@ account_hash_for_kurrentdb(char out[ACCOUNT_HASH_SIZE], struct slice password)
 	char *end = out + strlen(KIND_OF_OTHERS);
 
 	memcpy(out, KIND_OF_OTHERS, sizeof(KIND_OF_OTHERS));
-	arc4random_buf(salt, sizeof(salt));
+	entropy_fill(salt, sizeof(salt));
 	pbkdf2_hmac_sha1(password.n, (const uint8_t *)password.p, ROUNDS,
 	    sizeof(salt), salt, sizeof(hash), hash);
 	base64_encode_raw(end, sizeof(salt), salt);

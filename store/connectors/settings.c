@@ -10,6 +10,7 @@
 #include "lib/array_size.h"
 #include "lib/json/base64.h"
 #include "lib/json/string.h"
+#include "lib/net/http_client.h"
 #include "lib/regex/pattern.h"
 #include "lib/spelling.h"
 #include "store/connectors/filter.h"
@@ -435,6 +436,11 @@ check_http(json_t *s, char *why)
 				     ? "authentication:basic:username"
 				     : "authentication:bearer:token";
 
+	if (!HTTP_CLIENT_CAN_WITHDRAW)
+		return connector_refuse(why,
+		    "Webhooks need libcurl 7.80 or later, and Rill was built "
+		    "with " LIBCURL_VERSION ". Rill's archive has a later one: "
+		    "see docs/archive.md.");
 	if (!setting_is(s, "authentication:method", "None") &&
 	    !setting_is_given(s, credential))
 		return connector_refuse(

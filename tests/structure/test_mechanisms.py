@@ -24,8 +24,12 @@ OWNERS = {
     DATA_FOLDER: "|".join(map(re.escape, FILE_NAMES)),
 }
 
-# No request's choice: the copies of a restored stream keep ids that it still knows.
-EXEMPT = {("fcgi/worker/route.c", "store/maintenance/one_stream/stream_restore.c")}
+EXEMPT = {
+    # No request's choice: the copies of a restored stream keep ids that it still knows.
+    ("fcgi/worker/route.c", "store/maintenance/one_stream/stream_restore.c"),
+    # It sends datagrams, and unix_socket has streams.
+    ("lib/net/unix_socket.c", "lib/systemd.c"),
+}
 
 
 @pytest.mark.parametrize("owner", OWNERS)

@@ -91,8 +91,7 @@ trust_as_dotnet(CURL *h)
 
 	dotnet_roots_load(&pem);
 	if (!buf_failed(&pem) && pem.n > 0)
-		curl_easy_setopt(h, CURLOPT_CAINFO_BLOB,
-		    (&(struct curl_blob){pem.p, pem.n, CURL_BLOB_COPY}));
+		http_client_trust(h, buf_slice(&pem));
 	buf_fini(&pem);
 }
 
@@ -100,8 +99,9 @@ trust_as_dotnet(CURL *h)
 static CURL *
 begin_request(struct provider_call *call, const char *url)
 {
-	CURL *h = http_client_new(&(struct http_policy){
-	    .uses_proxy = !slice_starts(slice_str(url), "http:"),
+	const bool has_tls = !slice_starts(slice_str(url), "http:");
+	CURL *h = http_client_new(&(struct http_policy){.uses_proxy = has_tls,
+	    .stays_on_tls = has_tls,
 	    .ca_file = call->conf->ca_file,
 	    .only_ca_file = true,
 	    .trusts_any = call->conf->insecure});
@@ -173,9 +173,6 @@ fetch_document(struct provider_call *call, const char *url)
 	if (call->conf->as_kurrentdb) {
 		curl_easy_setopt(h, CURLOPT_FOLLOWLOCATION, 1L);
 		curl_easy_setopt(h, CURLOPT_MAXREDIRS, MAX_REDIRECTS);
-		if (!slice_starts(slice_str(url), "http:"))
-			curl_easy_setopt(
-			    h, CURLOPT_REDIR_PROTOCOLS_STR, "https");
 	}
 	return send_request(call, h, url);
 }

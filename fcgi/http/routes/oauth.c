@@ -17,6 +17,7 @@
 #include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/entropy.h"
 #include "lib/identity.h"
 #include "lib/jose/jwt.h"
 #include "lib/mutex.h"
@@ -107,14 +108,14 @@ make_challenge(struct request *r)
 
 	reply_header(&r->reply, "Cache-Control", "no-store");
 	json_out_open(&o, '{');
-	secret_random(bytes, sizeof(bytes));
+	entropy_fill(bytes, sizeof(bytes));
 	verifier = print_base64_member(&o, "code_verifier", bytes);
 	sha256_init(&ctx);
 	sha256_update(&ctx, verifier.n, (const uint8_t *)verifier.p);
 	sha256_digest(&ctx, sizeof(bytes), bytes);
 	print_base64_member(&o, "code_challenge", bytes);
 	json_out_plain_member(&o, "code_challenge_method", slice_str("S256"));
-	secret_random(bytes, sizeof(bytes));
+	entropy_fill(bytes, sizeof(bytes));
 	print_base64_member(&o, "code_challenge_correlation_id", bytes);
 	json_out_close(&o, '}');
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "lib/be.h"
+#include "lib/entropy.h"
 #include "store/bdb/tables/connector_hold.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/tbl.h"
@@ -51,7 +52,7 @@ draw_id(void)
 {
 	uint64_t bits;
 
-	arc4random_buf(&bits, sizeof(bits));
+	entropy_fill(&bits, sizeof(bits));
 	return (int64_t)(bits >> 11 | 1);
 }
 

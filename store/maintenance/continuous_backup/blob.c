@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/entropy.h"
 #include "store/maintenance/continuous_backup/blob.h"
 
 #define EPOCH_DIGITS 8
@@ -14,7 +15,7 @@ blob_init(struct blob *b, uint64_t epoch)
 {
 	uint64_t nonce;
 
-	arc4random_buf(&nonce, sizeof(nonce));
+	entropy_fill(&nonce, sizeof(nonce));
 	*b = (struct blob){0};
 	snprintf(b->id, sizeof(b->id), "%08" PRIx32 "%016" PRIx64,
 	    (uint32_t)epoch, nonce);

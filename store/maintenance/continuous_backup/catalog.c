@@ -6,6 +6,7 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/entropy.h"
 #include "store/maintenance/continuous_backup/catalog.h"
 #include "store/maintenance/continuous_backup/catalog_json.h"
 
@@ -118,7 +119,7 @@ catalog_update(
 
 	while ((e = try_update(r, c, edit, arg)) == ERR_TAKEN &&
 	       ++tries < UPDATE_TRIES)
-		clock_sleep_ms(arc4random_uniform(10 * tries));
+		clock_sleep_ms(entropy_below(10 * tries));
 	if (e != ERR_OK)
 		catalog_fini(c);
 	return e;
@@ -236,6 +237,6 @@ catalog_new_id(void)
 {
 	uint64_t id;
 
-	arc4random_buf(&id, sizeof(id));
+	entropy_fill(&id, sizeof(id));
 	return id >> 1 | 1;
 }

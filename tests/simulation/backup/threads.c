@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "lib/entropy.h"
 #include "tests/simulation/backup/threads.h"
 #include "tests/simulation/world/coroutine.h"
 #include "tests/simulation/world/random.h"
@@ -131,11 +132,11 @@ sim_random_buf(void *out, size_t n)
 	for (size_t i = 0; i < n; i++)
 		((unsigned char *)out)[i] = (unsigned char)random_next();
 }
-REPLACE(arc4random_buf, sim_random_buf);
+REPLACE(entropy_fill, sim_random_buf);
 
 static uint32_t
 sim_random_uniform(uint32_t n)
 {
 	return (uint32_t)random_below(n);
 }
-REPLACE(arc4random_uniform, sim_random_uniform);
+REPLACE(entropy_below, sim_random_uniform);
