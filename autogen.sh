@@ -8,7 +8,7 @@ cd "$(dirname "$0")"
 build_packages="build-essential autoconf automake pkg-config libdb5.3-dev
     libfcgi-dev libjansson-dev libnghttp2-dev libpcre2-dev libprotobuf-c-dev
     protobuf-c-compiler libuv1-dev libxml2-dev nettle-dev uuid-dev libcrypt-dev
-    libcurl4-openssl-dev libssl-dev libsystemd-dev libyaml-dev libcjose-dev
+    libcurl4-openssl-dev libssl-dev libyaml-dev libcjose-dev
     libzstd-dev zlib1g-dev libpq-dev librdkafka-dev lighttpd curl"
 check_packages="libcmocka-dev python3 python3-pytest
     python3-feedparser python3-grpcio python3-h2 python3-hypothesis
@@ -16,7 +16,7 @@ check_packages="libcmocka-dev python3 python3-pytest
     libfaketime nodejs db5.3-util procps openssl python3-yaml
     python3-zstandard python3-jwt python3-cryptography"
 # Clusters need this libraft, or a later one: see install_raft.
-raft_version=0.22
+raft_version=0.22.1
 # The web UI's tests, which are skipped without them; npm brings
 # playwright-core, axe-core and cloudevents.
 browser_packages="chromium-headless-shell"
@@ -41,6 +41,8 @@ bench_packages="wrk postgresql redis-server redis-tools etcd-server $front_packa
     python3 python3-pytest iproute2 libhttp-parser-dev"
 
 preset=/run/systemd/system-preset/50-rill-autogen.preset
+# Empty on a Debian that has all the packages.
+archive_advice=$(sh deploy/archive-advice.sh)
 
 usage() {
     cat <<USAGE
@@ -48,7 +50,8 @@ usage: ./autogen.sh [--install-deps[=run|=deb|=dev|=bench] | --list-deps]
 
 Generates ./configure with autoreconf. With --install-deps it first installs Debian
 packages, using apt-get (and sudo unless you are root). Servers among them are
-neither started nor enabled.
+neither started nor enabled. On Ubuntu and its like, packages that the system does not
+have are named and left out.
 
 Clusters need libraft $raft_version or later. On Debian 12 it is taken from
 bookworm-backports, without changing apt's sources. If it cannot be installed, Rill
@@ -89,10 +92,34 @@ apt_install() {
         --no-install-recommends install "$@"
 }
 
+advise_archive() {
+    [ -z "$archive_advice" ] || echo "autogen.sh: $archive_advice" >&2
+}
+
+# The version that apt would install; nothing if it has none.
+find_candidate() { # PACKAGE
+    LC_ALL=C apt-cache policy "$1" | sed -n 's/^ *Candidate: \([0-9]\)/\1/p'
+}
+
+# apt-get would install none of them if it lacked one.
+list_offered() { # PACKAGE...
+    lacking=''
+    for package; do
+        if [ -n "$(find_candidate "$package")" ]; then
+            echo "$package"
+        else
+            lacking="$lacking $package"
+        fi
+    done
+    [ -z "$lacking" ] || echo "autogen.sh: this system does not offer:$lacking." \
+        "./configure will say whether the build needs them." >&2
+}
+
 install_deps() {
     if ! command -v apt-get >/dev/null; then
-        echo "autogen.sh: --install-deps needs Debian's apt-get. Install your" \
-            "system's equivalents of these packages: $*" >&2
+        echo "autogen.sh: --install-deps cannot install packages on this system. To build" \
+            "Rill, install its equivalents of Debian's $*" >&2
+        advise_archive
         exit 1
     fi
     if [ "$(id -u)" -ne 0 ] && ! command -v sudo >/dev/null; then
@@ -101,6 +128,8 @@ install_deps() {
     fi
     echo "autogen.sh: installing with apt-get:" "$@"
     as_root apt-get -q update
+    # shellcheck disable=SC2046 # one word a package
+    [ -z "$archive_advice" ] || set -- $(list_offered "$@")
     keep_servers_off
     apt_install "$@"
     [ ! -e "$preset" ] || as_root rm "$preset"
@@ -112,7 +141,7 @@ has_raft() {
 
 # Whether apt's own sources have a libraft that is new enough.
 offers_raft() {
-    candidate=$(LC_ALL=C apt-cache policy libraft-dev | sed -n 's/^ *Candidate: \([0-9]\)/\1/p')
+    candidate=$(find_candidate libraft-dev)
     dpkg --compare-versions "${candidate:-0}" ge $raft_version
 }
 
@@ -153,8 +182,10 @@ install_raft() {
             "bookworm-backports. apt's sources are not changed."
         install_raft_from_backports "$mirror" || :
     fi
-    has_raft || echo "autogen.sh: libraft $raft_version or later could not be installed." \
+    ! has_raft || return 0
+    echo "autogen.sh: libraft $raft_version or later could not be installed." \
         "Rill builds without it and runs as a single node, but not as a cluster." >&2
+    advise_archive
 }
 
 # Debian's Node.js only where there is no other.
@@ -192,8 +223,13 @@ fi
     tests/clients/install.sh
 }
 if ! command -v autoreconf >/dev/null; then
-    echo "autogen.sh: autoreconf is missing; ./autogen.sh --install-deps=run" \
-        "installs it with everything else that Rill needs" >&2
+    if command -v apt-get >/dev/null; then
+        echo "autogen.sh: autoreconf is missing; ./autogen.sh --install-deps=run" \
+            "installs it with everything else that Rill needs" >&2
+    else
+        echo "autogen.sh: autoreconf is missing; install autoconf and automake" >&2
+    fi
+    advise_archive
     exit 1
 fi
 autoreconf -fi

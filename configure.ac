@@ -18,9 +18,15 @@ AC_PROG_AWK
 m4_pattern_forbid([^PKG_[A-Z]])
 PKG_PROG_PKG_CONFIG
 
+# Empty on a Debian that has all the packages.
+rill_archive_advice=`sh "$srcdir/deploy/archive-advice.sh"`
+
 # RILL_NEED(WHAT, DEBIAN PACKAGE): stop, and say how to go on.
-AC_DEFUN([RILL_NEED], [AC_MSG_ERROR([$1 is missing. Debian's package $2 has it;
-  ./autogen.sh --install-deps=run installs everything Rill needs.])])
+AC_DEFUN([RILL_NEED], [AS_IF([test -n "$rill_archive_advice"],
+    [AC_MSG_ERROR([$1 is missing, or its development files are.
+  $rill_archive_advice])],
+    [AC_MSG_ERROR([$1 is missing. Debian's package $2 has it;
+  ./autogen.sh --install-deps=run installs everything Rill needs.])])])
 
 # RILL_WANT(DEBIAN PACKAGE): building does not need it; `make check` fails and names it.
 AC_DEFUN([RILL_WANT], [missing_packages="$missing_packages $1"])
@@ -31,41 +37,43 @@ AC_DEFUN([RILL_WANT_PROGRAM], [
         [$PATH$PATH_SEPARATOR/usr/local/sbin$PATH_SEPARATOR/usr/sbin$PATH_SEPARATOR/sbin])
     AS_IF([test -z "$$1"], [RILL_WANT([$3])])])
 
-# The libraries.
+# The libraries.  A version is the oldest with what its comment names.
 
-PKG_CHECK_MODULES([CJOSE], [cjose >= 0.6.2], [],
-    [RILL_NEED([the library cjose], [libcjose-dev])])
-PKG_CHECK_MODULES([JANSSON], [jansson >= 2.10], [],
-    [RILL_NEED([the library jansson], [libjansson-dev])])
-PKG_CHECK_MODULES([LIBCURL], [libcurl >= 7.85], [],
-    [RILL_NEED([the library libcurl], [libcurl4-openssl-dev])])
-PKG_CHECK_MODULES([NETTLE], [nettle], [],
-    [RILL_NEED([the library nettle], [nettle-dev])])
-PKG_CHECK_MODULES([NGHTTP2], [libnghttp2 >= 1.52], [],
-    [RILL_NEED([the library libnghttp2], [libnghttp2-dev])])
-PKG_CHECK_MODULES([OPENSSL], [openssl >= 3], [],
-    [RILL_NEED([the library OpenSSL 3], [libssl-dev])])
-PKG_CHECK_MODULES([PCRE2], [libpcre2-8 >= 10.32], [],
-    [RILL_NEED([the library PCRE2], [libpcre2-dev])])
-PKG_CHECK_MODULES([PROTOBUF], [libprotobuf-c >= 1.4], [],
-    [RILL_NEED([the library protobuf-c], [libprotobuf-c-dev])])
+dnl closefrom()
+AC_CHECK_FUNC([closefrom], [], [RILL_NEED([glibc 2.34 or later], [libc6-dev])])
+
+# RILL_LIBRARY(VARIABLE, MODULE, DEBIAN PACKAGE, [VERSION])
+AC_DEFUN([RILL_LIBRARY], [PKG_CHECK_MODULES([$1], [$2]m4_ifval([$4], [[ >= $4]]), [],
+    [RILL_NEED([the library $2]m4_ifval([$4], [[ $4 or later]]), [$3])])])
+
+dnl No crash on an "alg" that is not a string.
+RILL_LIBRARY([CJOSE], [cjose], [libcjose-dev], [0.5.1])
+dnl json_object_update_new()
+RILL_LIBRARY([JANSSON], [jansson], [libjansson-dev], [2.13])
+PKG_CHECK_EXISTS([jansson >= 2.14], [],
+    [JANSSON_CFLAGS="$JANSSON_CFLAGS -include lib/json/sized_keys.h"])
+dnl curl_multi_poll()
+RILL_LIBRARY([LIBCURL], [libcurl], [libcurl4-openssl-dev], [7.66])
+RILL_LIBRARY([NETTLE], [nettle], [nettle-dev])
+dnl Limits for floods of PING and SETTINGS.
+RILL_LIBRARY([NGHTTP2], [libnghttp2], [libnghttp2-dev], [1.41])
+dnl EVP_PKEY_get_size() and its like.
+RILL_LIBRARY([OPENSSL], [openssl], [libssl-dev], [3])
+dnl Names for the errors of a pattern.
+RILL_LIBRARY([PCRE2], [libpcre2-8], [libpcre2-dev], [10.32])
+dnl No read out of bounds in a hostile message, and packed fields as proto3 has them.
+RILL_LIBRARY([PROTOBUF], [libprotobuf-c], [libprotobuf-c-dev], [1.3.2])
 AC_PATH_PROG([PROTOC_C], [protoc-c])
 AS_IF([test -z "$PROTOC_C"],
     [RILL_NEED([the program protoc-c], [protobuf-c-compiler])])
-PKG_CHECK_MODULES([SYSTEMD], [libsystemd], [],
-    [RILL_NEED([the library libsystemd], [libsystemd-dev])])
-PKG_CHECK_MODULES([UUID], [uuid], [],
-    [RILL_NEED([the library libuuid], [uuid-dev])])
-PKG_CHECK_MODULES([UV], [libuv >= 1.44], [],
-    [RILL_NEED([the library libuv], [libuv1-dev])])
-PKG_CHECK_MODULES([XML], [libxml-2.0 >= 2.9], [],
-    [RILL_NEED([the library libxml2], [libxml2-dev])])
-PKG_CHECK_MODULES([YAML], [yaml-0.1], [],
-    [RILL_NEED([the library libyaml], [libyaml-dev])])
-PKG_CHECK_MODULES([ZSTD], [libzstd >= 1.4], [],
-    [RILL_NEED([the library zstd], [libzstd-dev])])
-PKG_CHECK_MODULES([ZLIB], [zlib], [],
-    [RILL_NEED([the library zlib], [zlib1g-dev])])
+RILL_LIBRARY([UUID], [uuid], [uuid-dev])
+dnl uv_stream_get_write_queue_size()
+RILL_LIBRARY([UV], [libuv], [libuv1-dev], [1.19])
+RILL_LIBRARY([XML], [libxml-2.0], [libxml2-dev], [2.9])
+RILL_LIBRARY([YAML], [yaml-0.1], [libyaml-dev])
+dnl ZSTD_compress2()
+RILL_LIBRARY([ZSTD], [libzstd], [libzstd-dev], [1.4])
+RILL_LIBRARY([ZLIB], [zlib], [zlib1g-dev])
 
 AC_ARG_VAR([DB_CPPFLAGS], [-I flags for db.h of Berkeley DB 5.3])
 AC_ARG_VAR([DB_LIBS], [how to link Berkeley DB 5.3; default -ldb-5.3])
@@ -93,37 +101,47 @@ AC_CHECK_LIB([crypt], [crypt_r], [AC_SUBST([CRYPT_LIBS], [-lcrypt])],
 
 # What only a cluster needs, and so only rill-agent.
 
+dnl The agent drives raft_step(), whose events and results changed in each release from 0.18 on.
 AC_ARG_WITH([raft], [AS_HELP_STRING([--without-raft],
     [build without libraft: a node then runs alone, not in a cluster])],
     [], [with_raft=check])
 have_raft=no
 AS_IF([test "$with_raft" != no],
-    [PKG_CHECK_MODULES([RAFT], [raft >= 0.22 zlib], [have_raft=yes], [:])])
+    [PKG_CHECK_MODULES([RAFT], [raft >= 0.22.1 zlib], [have_raft=yes], [:])])
 AS_IF([test $have_raft = yes],
     [AC_DEFINE([HAVE_RAFT], [1], [Define to 1 if rill-agent can be a node of a cluster.])],
     [RAFT_CFLAGS= RAFT_LIBS=])
 AM_CONDITIONAL([HAVE_RAFT], [test $have_raft = yes])
-rill_raft_advice="Clusters need libraft 0.22 or later.
-  Debian's package libraft-dev (on Debian 12 from bookworm-backports) has it;
+rill_raft_advice="Debian's package libraft-dev (on Debian 12 from bookworm-backports) has it;
   ./autogen.sh --install-deps=run installs it."
+rill_raft_advice="Clusters need libraft 0.22.1 or later.
+  ${rill_archive_advice:-$rill_raft_advice}"
 AS_IF([test "$with_raft" = yes && test $have_raft = no],
     [AC_MSG_ERROR([--with-raft: a library is missing or too old.
   $rill_raft_advice])])
 
 # What only some connectors need, and so only rill-connector.
 
-# RILL_OPTIONAL(VARIABLE, LIBRARY, MODULE, DESTINATION): HAVE_VARIABLE becomes 0 or 1.
+# RILL_OPTIONAL(VARIABLE, LIBRARY, MODULE, VERSION, DESTINATION): HAVE_VARIABLE becomes 0 or 1.
 AC_DEFUN([RILL_OPTIONAL], [
-    AC_ARG_WITH([$2], [AS_HELP_STRING([--without-$2], [build without connectors to $4])])
+    AC_ARG_WITH([$2], [AS_HELP_STRING([--without-$2], [build without connectors to $5])])
     have_$2=0
-    AS_IF([test "$with_$2" != no], [PKG_CHECK_MODULES([$1], [$3], [have_$2=1], [:])])
+    AS_IF([test "$with_$2" != no], [PKG_CHECK_MODULES([$1], [$3 >= $4], [have_$2=1], [:])])
     AS_IF([test $have_$2 = 0], [$1_CFLAGS= $1_LIBS=
-        AS_IF([test "$with_$2" = yes], [RILL_NEED([the library $2], [$2-dev])])
-        AC_MSG_NOTICE([connectors to $4 are left out; they need $2-dev])])
-    AC_DEFINE_UNQUOTED([HAVE_$1], [$have_$2], [1 if connectors can deliver to $4, else 0.])
+        AS_IF([test "$with_$2" = yes], [RILL_NEED([the library $2 $4 or later], [$2-dev])])
+        AC_MSG_NOTICE([connectors to $5 are left out; they need $2 $4 or later.
+  ${rill_archive_advice:-The package $2-dev has it.}])])
+    AC_DEFINE_UNQUOTED([HAVE_$1], [$have_$2], [1 if connectors can deliver to $5, else 0.])
     AM_CONDITIONAL([HAVE_$1], [test $have_$2 = 1])])
-RILL_OPTIONAL([LIBPQ], [libpq], [libpq >= 14], [PostgreSQL])
-RILL_OPTIONAL([LIBRDKAFKA], [librdkafka], [rdkafka >= 2], [Kafka])
+dnl The pipeline mode.
+RILL_OPTIONAL([LIBPQ], [libpq], [libpq], [14], [PostgreSQL])
+dnl Before 1.9 it can lose messages that it reports as delivered.  Before 2 it does not check
+dnl a broker's host name by default, and takes only the first of several authorities.
+RILL_OPTIONAL([LIBRDKAFKA], [librdkafka], [rdkafka], [2], [Kafka])
+dnl See HTTP_CLIENT_CAN_WITHDRAW.
+PKG_CHECK_EXISTS([libcurl >= 7.80], [],
+    [AC_MSG_NOTICE([connectors to webhooks are left out; they need libcurl 7.80 or later.
+  $rill_archive_advice])])
 
 # The kinds of build.
 
@@ -243,5 +261,8 @@ AS_IF([test "$with_raft" = no],
   $rill_raft_advice])],
     [test $have_raft = no], [AC_MSG_WARN([this build will run single nodes only.
   $rill_raft_advice])])
-AS_IF([test -n "$missing_packages"], [AC_MSG_NOTICE(
+AS_IF([test -z "$missing_packages"], [],
+    [test -n "$rill_archive_advice"], [AC_MSG_NOTICE(
+    [Ready to build. The tests need more packages, which Debian calls:$missing_packages])],
+    [AC_MSG_NOTICE(
     [Ready to build. The tests need more packages, which ./autogen.sh --install-deps installs:$missing_packages])])

@@ -8,10 +8,11 @@
 #include "cluster-agent/cluster.h"
 #include "lib/logging/log.h"
 
-#define REMEDY                                                            \
-	"this build of Rill has no libraft; install libraft-dev 0.22 or " \
-	"later (on Debian 12 from bookworm-backports, which "             \
-	"./autogen.sh --install-deps=run does), and build it again"
+#define REMEDY                                                              \
+	"this build of Rill has no libraft; install libraft-dev 0.22.1 or " \
+	"later (on Debian 12 from bookworm-backports, which "               \
+	"./autogen.sh --install-deps=run does), and build it again; "       \
+	"on other systems use the archive (docs/archive.md)"
 
 enum err
 cluster_new(struct cluster **out, const struct conf *conf)

@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <stdlib.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "launcher/arena.h"
@@ -58,6 +59,22 @@ find_lighttpd(void)
 }
 
 static void
+refuse_without_lighttpd(void)
+{
+	struct utsname host;
+
+	if (search_path("apt-get") != NULL)
+		console_die("lighttpd is missing; install it with: sudo apt "
+			    "install lighttpd");
+	uname(&host);
+	console_die(
+	    "lighttpd is missing; install your system's package, or use "
+	    "the archive rill-" PACKAGE_VERSION
+	    "-linux-%s.tar.xz, which has it: see docs/archive.md",
+	    host.machine);
+}
+
+static void
 require_program(const char *path)
 {
 	if (access(path, X_OK) != 0)
@@ -83,8 +100,7 @@ plan_find_programs(struct programs *p)
 	if ((p->nodejs = search_path("nodejs")) == NULL)
 		p->nodejs = search_path("node");
 	if ((p->lighttpd = find_lighttpd()) == NULL)
-		console_die("lighttpd is missing; install it with: sudo apt "
-			    "install lighttpd");
+		refuse_without_lighttpd();
 	require_program(p->agent);
 	require_program(p->gateway);
 	require_program(p->worker);

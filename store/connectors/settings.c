@@ -455,7 +455,8 @@ refuse_build(char *why, const char *library)
 {
 	return connector_refuse(why,
 	    "Rill was built without %s, which this type of connector needs. "
-	    "Install %s-dev, then run configure and make again.",
+	    "On Debian, install %s-dev, then run configure and make again. "
+	    "Elsewhere use the archive: see docs/archive.md.",
 	    library, library);
 }
 
