@@ -15,6 +15,7 @@
 #include "lib/encoding.h"
 #include "lib/files/data_folder.h"
 #include "lib/shell_word.h"
+#include "lib/program_path.h"
 
 /* An image's RILL_CONFIG names this link, so that rillctl finds the node. */
 #define CONFIG_LINK "/run/rill/rill.json"
@@ -121,7 +122,7 @@ config_files_read_default(struct plan *p)
 	if (p->named_data != NULL || p->as_kurrentdb || p->is_make_run ||
 	    strcmp(path, CONFIG_LINK) == 0)
 		return;
-	if (strcmp(path, CONF_DEFAULT_PATH) == 0 &&
+	if (strcmp(path, program_path_config()) == 0 &&
 	    (p->default_data != NULL || access(path, F_OK) != 0))
 		return;
 	p->given_config = path;

@@ -12,12 +12,14 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/config/conf.h"
 #include "lib/files/files.h"
 #include "lib/paths.inc"
 #include "lib/program_path.h"
 #include "lib/slice.h"
 
-#define RUNNING_FILE "/proc/self/exe"
+#define RUNNING_FILE  "/proc/self/exe"
+#define HOST_SETTINGS "/etc/rill"
 
 static const struct place {
 	const char *name;
@@ -146,4 +148,17 @@ program_path_of(enum program program)
 	path = xasprintf("%s/%s", folder, p->name);
 	free(folder);
 	return path;
+}
+
+const char *
+program_path_settings(void)
+{
+	return moved_to[0] != '\0' ? HOST_SETTINGS : RILL_SYSCONFDIR;
+}
+
+const char *
+program_path_config(void)
+{
+	return moved_to[0] != '\0' ? HOST_SETTINGS "/rill.json"
+				   : CONF_DEFAULT_PATH;
 }

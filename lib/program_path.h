@@ -48,4 +48,12 @@ char *program_path_installed(const char *configured);
 /* The same for a program, which may also be in the build folder. */
 char *program_path_of(enum program);
 
+/*
+ * The host's folder of settings, and the rill.json in it.  A tree that has been
+ * moved has left its prefix behind, so it looks in /etc/rill, as a package
+ * does.
+ */
+const char *program_path_settings(void);
+const char *program_path_config(void);
+
 #endif

@@ -10,6 +10,7 @@
 #include "lib/buf.h"
 #include "lib/encoding.h"
 #include "lib/files/files.h"
+#include "lib/program_path.h"
 
 #define MAX_FILE_BYTES ((size_t)4 << 20)
 
@@ -93,7 +94,7 @@ aws_profile_get(const char *profile, const char *name)
 	char *paths[] = {
 	    shared_path("AWS_SHARED_CREDENTIALS_FILE", "credentials"),
 	    shared_path("AWS_CONFIG_FILE", "config"),
-	    xstrdup(RILL_SYSCONFDIR "/aws-credentials")};
+	    xasprintf("%s/aws-credentials", program_path_settings())};
 	struct buf text = {.limit = MAX_FILE_BYTES};
 	char *value = NULL;
 	size_t i;

@@ -19,6 +19,7 @@
 #include "lib/json/string.h"
 #include "lib/json/syntax_error.h"
 #include "lib/memory_limit.h"
+#include "lib/program_path.h"
 
 #define MIB 1048576
 
@@ -376,7 +377,7 @@ conf_path(const char *option)
 
 	if (option != NULL)
 		return option;
-	return named != NULL && *named != '\0' ? named : CONF_DEFAULT_PATH;
+	return named != NULL && *named != '\0' ? named : program_path_config();
 }
 
 bool

@@ -39,8 +39,9 @@ is_installed_folder(const char *folder)
 {
 	char why[CONF_WHY_SIZE];
 	struct conf *conf = NULL;
-	const bool is = conf_read(&conf, CONF_DEFAULT_PATH, why) == ERR_OK &&
-			files_share_inode(conf->data, folder);
+	const bool is =
+	    conf_read(&conf, program_path_config(), why) == ERR_OK &&
+	    files_share_inode(conf->data, folder);
 
 	conf_free(&conf);
 	return is;
@@ -71,7 +72,7 @@ find_settings(const char *folder)
 	char *path;
 
 	if (is_installed_folder(folder))
-		return xstrdup(CONF_DEFAULT_PATH);
+		return xstrdup(program_path_config());
 	path = xasprintf("%s/" DATA_RUN_CONFIG, folder);
 	if (files_may_exist(path))
 		return path;
@@ -185,7 +186,7 @@ is_named(const struct ctl_args *args)
 bool
 ctl_local_node_is_configured(const struct ctl_args *args)
 {
-	return is_named(args) || files_may_exist(CONF_DEFAULT_PATH);
+	return is_named(args) || files_may_exist(program_path_config());
 }
 
 /* The caller frees it.  NULL: there is no such file. */
@@ -220,8 +221,8 @@ is_installed_in_use(void)
 	struct conf *conf = NULL;
 	bool is;
 
-	if (conf_read(&conf, CONF_DEFAULT_PATH, why) != ERR_OK)
-		return files_may_exist(CONF_DEFAULT_PATH);
+	if (conf_read(&conf, program_path_config(), why) != ERR_OK)
+		return files_may_exist(program_path_config());
 	table = find_file(conf->data, DATA_STREAMS);
 	is = table != NULL;
 	free(table);
@@ -298,7 +299,7 @@ is_default_in_use(const struct ctl_running *r, const char *config,
 {
 	if (config == NULL || r->nown == 0)
 		return config != NULL;
-	if (strcmp(config, CONF_DEFAULT_PATH) == 0)
+	if (strcmp(config, program_path_config()) == 0)
 		return is_installed_in_use();
 	return args->works_offline || ctl_running_find(r, config) != NULL;
 }
@@ -317,9 +318,10 @@ choose_config(const struct ctl_running *r)
 		refuse_choice(r);
 	else
 		ctl_text_fail(0,
-		    "no node is running or configured here (" CONF_DEFAULT_PATH
-		    " does not exist); add --data DIR with the folder that you "
-		    "gave to rill, or --config FILE with the node's rill.json");
+		    "no node is running or configured here (%s does not "
+		    "exist); add --data DIR with the folder that you gave to "
+		    "rill, or --config FILE with the node's rill.json",
+		    program_path_config());
 	return NULL;
 }
 
@@ -329,7 +331,7 @@ find_node_of(const struct ctl_running *r, const char *config)
 {
 	size_t i;
 
-	if (strcmp(config, CONF_DEFAULT_PATH) != 0)
+	if (strcmp(config, program_path_config()) != 0)
 		return ctl_running_find(r, config);
 	for (i = 0; i < r->n; i++)
 		if (is_installed_folder(r->nodes[i].data))
@@ -504,7 +506,7 @@ find_by_data(struct search *s)
 	char *word;
 
 	s->node = find_node_of(&s->running, s->config);
-	if (s->node == NULL && strcmp(s->config, CONF_DEFAULT_PATH) == 0)
+	if (s->node == NULL && strcmp(s->config, program_path_config()) == 0)
 		return EX_OK;
 	if (s->node == NULL) {
 		word = shell_word(args->data);
