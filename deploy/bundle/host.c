@@ -25,7 +25,7 @@ static const char *const host_roots[] = {
     "/etc/ssl/ca-bundle.pem",                            /* SUSE */
     "/etc/ssl/cert.pem"};
 
-/* Otherwise ps and top show the loader's name. */
+/* Otherwise ps and top show lighttpd by the loader's name. */
 __attribute__((constructor)) static void
 name_process(void)
 {
