@@ -33,6 +33,12 @@ jobs:
             ./configure --with-raft
             make release
             mv release /out'
+      - name: Start the archive
+        run: |
+          tar -xf "$RUNNER_TEMP"/out/release/rill-*-linux-*.tar.xz -C "$RUNNER_TEMP"
+          "$RUNNER_TEMP"/rill-*-linux-*/bin/rill "$RUNNER_TEMP/events" &
+          timeout 60 sh -c 'until curl -sf http://127.0.0.1:2113/health/live; do sleep 1; done'
+          kill $! && wait $!
       - name: Build the image, and start it
         run: |
           docker build -f Containerfile -t "rill:${{ matrix.architecture }}" .
@@ -64,11 +70,11 @@ jobs:
             docker push "$image-$architecture"
           done
           docker buildx imagetools create -t "$image" "$image-amd64" "$image-arm64"
-          helm push amd64/release/*.tgz "oci://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
+          helm push "amd64/release/rill-${GITHUB_REF_NAME#v}.tgz" "oci://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
       - name: Publish the files
         working-directory: amd64/release
         run: |
-          cp ../../arm64/release/*_arm64.* .
-          grep _arm64 ../../arm64/release/SHA256SUMS >>SHA256SUMS
+          cp ../../arm64/release/*{arm64,aarch64}.* .
+          grep -E '(arm64|aarch64)\.' ../../arm64/release/SHA256SUMS >>SHA256SUMS
           sha256sum --check SHA256SUMS
           gh release create "$GITHUB_REF_NAME" --verify-tag --notes "See CHANGES.md." ./*
