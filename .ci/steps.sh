@@ -181,6 +181,22 @@ step_packages() {
     done
 }
 
+# The archive of a release is made on Debian 13, and is smaller than this one.
+step_bundle() {
+    local archive systems=(busybox)
+    export BUNDLE_XZ=-0
+    if [[ -n $all ]]; then
+        BUNDLE_XZ=-9
+        systems+=(bullseye trixie)
+    fi
+    rm -f "$work"/plain/dist/*-linux-*
+    make_quietly -C "$work/plain" bundle BUNDLE_XZ=$BUNDLE_XZ
+    archive=$(echo "$work"/plain/dist/rill-*-linux-*.tar.xz)
+    tests/package/bundle.sh "$archive" "$work/bundle" "${systems[@]}"
+    heading "as a service"
+    tests/package/bundle_service.sh "$archive" "$work/bundle"
+}
+
 step_from_source() {
     tests/package/from_source.sh "$work/plain" "$work/installed"
 }
