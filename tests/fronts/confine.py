@@ -38,7 +38,8 @@ ELSEWHERE = {"AmbientCapabilities", "EnvironmentFile", "ExecReload",
              "ExecStartPost", "ExecStartPre", "FileDescriptorStoreMax", "Group",
              "KillSignal", "NotifyAccess",
              "Restart", "RestartPreventExitStatus", "RestartSec", "KillMode",
-             "RuntimeDirectory", "RuntimeDirectoryMode", "StandardError", "StandardInput",
+             "RuntimeDirectory", "RuntimeDirectoryMode", "RuntimeDirectoryPreserve",
+             "StandardError", "StandardInput",
              "StandardOutput", "StateDirectoryMode", "SuccessExitStatus",
              "SupplementaryGroups", "TimeoutStopSec", "Type"}
 

@@ -19,6 +19,7 @@ EXEMPT = {
     "lib/bucket/folder.c": "objects, for bucket_delete() and conditional writes",
     "lib/files/ballast.c": "the ballast",
     "lib/files/external_sort.c": "its scratch file",
+    "lib/files/file_system.c": "its probes",
     "lib/files/files.c": "drafts, and files that it has moved",
     "lib/files/key_file.c": "keys",
     "lib/logging/rolling_file.c": "log lines",
