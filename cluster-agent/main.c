@@ -13,10 +13,12 @@
 #include "lib/alloc.h"
 #include "lib/bucket/bucket.h"
 #include "lib/config/conf.h"
+#include "lib/files/files.h"
 #include "lib/logging/log.h"
 #include "lib/option.h"
 #include "lib/program_path.h"
 #include "store/maintenance/continuous_backup/repository.h"
+#include "store/process/ipc/reset_link.h"
 
 static const char usage[] =
     "usage: rill-agent [--config FILE] [--dry-run]\n"
@@ -74,6 +76,9 @@ run_agent(const char *path, enum mode mode, uint64_t timeline)
 		setenv("RILL_CONFIG", path, 1); /* see self_restore.h */
 	if (conf->copy)
 		bucket_forbid_changes();
+	if (mode == RUN && reset_link_join(conf->data) != RESET_BY_NOBODY &&
+	    conf->durability != CONF_DISK)
+		files_stop_flushing();
 	if (mode == DRY_RUN) {
 		status = check_settings(conf);
 	} else {

@@ -27,6 +27,9 @@ struct connection_ops {
 	 * signal, then every second once calls have had their grace period.
 	 */
 	void (*stop)(void *owner, int64_t elapsed_ms);
+	/* The store is being reset.  NULL: the connection knows nothing of it.
+	 */
+	void (*reset)(void *owner);
 };
 
 struct connection {

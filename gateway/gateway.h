@@ -30,7 +30,7 @@ struct gateway {
 	const struct options *options;
 	uv_tcp_t *listeners; /* one for each of options->ports */
 	uv_pipe_t *metrics_sockets;
-	uv_signal_t signals[3];
+	uv_signal_t signals[4];
 	struct tls_context *tls; /* NULL: no port has TLS */
 	uv_timer_t tick;
 	uint64_t ticked_ms;  /* CONNECTION_TICK_MS for each tick so far */

@@ -187,7 +187,7 @@ on_stop(void *owner, int64_t elapsed_ms)
 }
 
 static const struct connection_ops ops = {
-    CONNECTION_TICK_MS, on_check, on_stop};
+    CONNECTION_TICK_MS, on_check, on_stop, NULL};
 
 static void
 set_up(struct proxy_side *side, struct http1_proxy *p, uv_stream_t *stream)

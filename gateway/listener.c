@@ -181,6 +181,20 @@ on_hangup(uv_signal_t *signal, int number)
 }
 
 static void
+on_reset(uv_signal_t *signal, int number)
+{
+	struct gateway *g = signal->loop->data;
+	struct connection *c, *next;
+
+	(void)number;
+	for (c = TAILQ_FIRST(&g->connections); c != NULL; c = next) {
+		next = TAILQ_NEXT(c, link);
+		if (c->ops->reset != NULL)
+			c->ops->reset(c->owner);
+	}
+}
+
+static void
 on_tick(uv_timer_t *tick)
 {
 	struct gateway *g = tick->loop->data;
@@ -237,12 +251,15 @@ start_in_background(struct gateway *g)
 	uv_signal_start(&g->signals[1], on_signal, SIGINT);
 	uv_signal_init(&g->loop, &g->signals[2]);
 	uv_signal_start(&g->signals[2], on_hangup, SIGHUP);
+	uv_signal_init(&g->loop, &g->signals[3]);
+	uv_signal_start(&g->signals[3], on_reset, SIGUSR1);
 	uv_unref((uv_handle_t *)&g->full);
 	uv_unref((uv_handle_t *)&g->stop);
 	uv_unref((uv_handle_t *)&g->tick);
 	uv_unref((uv_handle_t *)&g->signals[0]);
 	uv_unref((uv_handle_t *)&g->signals[1]);
 	uv_unref((uv_handle_t *)&g->signals[2]);
+	uv_unref((uv_handle_t *)&g->signals[3]);
 }
 
 static void

@@ -212,7 +212,7 @@ on_stop(void *owner, int64_t elapsed_ms)
 		close_detector(owner);
 }
 
-static const struct connection_ops ops = {1000, on_check, on_stop};
+static const struct connection_ops ops = {1000, on_check, on_stop, NULL};
 
 void
 protocol_detection_begin(struct gateway *g, uv_tcp_t *tcp,

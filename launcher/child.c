@@ -107,6 +107,21 @@ child_signal(const struct child *c, int signal)
 		kill(c->is_running ? c->pid : -c->pid, signal);
 }
 
+/* One that has only just been forked has no group of its own yet. */
+pid_t
+child_discard(struct child *c)
+{
+	const pid_t group = c->pid;
+
+	child_signal(c, SIGKILL);
+	if (group != 0)
+		kill(-group, SIGKILL);
+	c->pid = 0;
+	c->is_running = false;
+	c->started_ms = 0;
+	return group;
+}
+
 bool
 child_has_processes(const struct child *c)
 {

@@ -42,6 +42,12 @@ void child_start(struct child *);
 /* To the child; once it has exited, to whatever is left of its group. */
 void child_signal(const struct child *, int signal);
 
+/*
+ * Kill all of its group, and count it as never started.  Returns the group,
+ * which may still have processes; 0: there was none.
+ */
+pid_t child_discard(struct child *);
+
 /* Whether any process of its group exists. */
 bool child_has_processes(const struct child *);
 

@@ -189,6 +189,14 @@ plan_has_backup(const struct plan *p)
 }
 
 bool
+plan_can_reset(const struct plan *p)
+{
+	return p->is_temporary && !plan_has_cluster(p) && !plan_has_backup(p) &&
+	       !plan_disables(p, "/health") &&
+	       !plan_disables(p, "/health/live");
+}
+
+bool
 plan_sets(const struct plan *p, const char *key, const char *value)
 {
 	const char *set = json_string_value(json_object_get(p->settings, key));

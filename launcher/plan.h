@@ -120,6 +120,9 @@ bool plan_has_tls(const struct plan *);
 bool plan_has_cluster(const struct plan *);
 bool plan_has_backup(const struct plan *);
 
+/* Whether its store is temporary, and nothing outside depends on it. */
+bool plan_can_reset(const struct plan *);
+
 /* Whether a key of rill.json is set to this string. */
 bool plan_sets(const struct plan *, const char *key, const char *value);
 

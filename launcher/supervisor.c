@@ -17,6 +17,7 @@
 #include "launcher/move/copy.h"
 #include "launcher/network.h"
 #include "launcher/plan.h"
+#include "launcher/reset.h"
 #include "launcher/resources.h"
 #include "launcher/supervisor.h"
 #include "lib/array_size.h"
@@ -29,6 +30,7 @@
 
 #define TICK_MS       100
 #define QUICK_TICK_MS 5 /* while starting or stopping */
+#define RESET_TICK_MS 1
 #define SLOW_START_MS 5000
 #define RESTART_MS    2000  /* between two starts of a sidecar */
 #define RELOAD_MS     15000 /* for lighttpd to come back with its workers */
@@ -58,6 +60,7 @@ enum {
 struct supervisor {
 	const struct plan *plan;
 	struct parent parent;
+	struct reset reset;
 	struct child children[CHILDREN];
 	struct move_copy *copy; /* NULL unless its programs are being stopped */
 	int signals, health[HEALTH_LISTENERS];
@@ -135,6 +138,8 @@ describe_projector(struct child *c, const struct plan *p)
 	    p->config, "--url", plan_url(p, p->local, p->port), END);
 	if (p->has_few_tasks || memory_limit() < SPARE_ENGINE_BYTES)
 		child_add(c, "--no-spare", END);
+	if (plan_can_reset(p))
+		child_add(c, "--dormant", RESET_PROJECTOR_WOKE, END);
 	add_options(c, p->projector_options);
 	/* Requests wait until the projector's socket replaces this file. */
 	if ((fd = files_open(p->store_sockets, DATA_PROJECTOR_SOCKET)) >= 0)
@@ -207,17 +212,19 @@ reloads_on_hangup(const struct plan *p)
 static void
 await_events(struct supervisor *s, int ms)
 {
-	struct pollfd fds[HEALTH_LISTENERS + 4] = {
+	struct pollfd fds[HEALTH_LISTENERS + 5] = {
 	    [HEALTH_LISTENERS] = {.fd = s->signals, .events = POLLIN},
 	    {.fd = s->lighttpd_log.output, .events = POLLIN},
 	    {.fd = s->projector_log.output, .events = POLLIN},
+	    {.fd = s->reset.listener, .events = POLLIN},
 	    {.fd = s->is_stopping ? -1 : s->parent.pidfd, .events = POLLIN}};
 	struct signalfd_siginfo info;
 	int i;
 
 	for (i = 0; i < HEALTH_LISTENERS; i++)
 		fds[i] = (struct pollfd){.fd = s->health[i], .events = POLLIN};
-	poll(fds, ARRAY_SIZE(fds), ms);
+	poll(fds, ARRAY_SIZE(fds),
+	    s->reset.step == RESET_IDLE ? ms : RESET_TICK_MS);
 	if (!s->is_stopping && parent_has_ended(&s->parent)) {
 		console_print("process %d has ended; stopping", s->parent.pid);
 		s->is_stopping = true;
@@ -237,6 +244,8 @@ await_events(struct supervisor *s, int ms)
 			s->is_stopping = true;
 		else if (s->is_serving && plan_has_tls(s->plan))
 			child_signal(&s->children[GATEWAY], SIGHUP);
+	if (!reset_advance(&s->reset))
+		s->has_failed = true;
 }
 
 /* One that the node cannot do without and that has exited, or NULL. */
@@ -360,6 +369,7 @@ await_first_response(struct supervisor *s)
 
 	while (keeps_running(s) && !s->is_serving) {
 		s->is_serving =
+		    reset_has_workers(&s->reset) &&
 		    (p->nlisteners > 0 ? health_has_gateway(worker)
 				       : network_is_open(p->listen, p->port)) &&
 		    health_probe(p->web_socket,
@@ -383,6 +393,10 @@ watch_programs(struct supervisor *s)
 	systemd_notify("READY=1");
 	while (keeps_running(s)) {
 		restore_workers(s);
+		if (s->reset.step != RESET_IDLE) {
+			await_events(s, RESET_TICK_MS);
+			continue;
+		}
 		restore_sidecar(&s->children[PROJECTOR]);
 		restore_sidecar(&s->children[CONNECTOR]);
 		if (s->plan->as_kurrentdb)
@@ -470,6 +484,7 @@ static void
 stop_programs(struct supervisor *s)
 {
 	systemd_notify("STOPPING=1");
+	reset_fini(&s->reset);
 	child_signal(&s->children[PROJECTOR], SIGTERM);
 	child_signal(&s->children[CONNECTOR], SIGTERM);
 	await_exit(s, &s->children[PROJECTOR]);
@@ -529,6 +544,7 @@ supervisor_move_ahead(const struct plan *p)
 	struct supervisor s = {.plan = p,
 	    .parent = p->parent,
 	    .health = {-1, -1},
+	    .reset.listener = -1,
 	    .children = {[RILLCTL].name = "rillctl",
 		[STAGING_AGENT].name = "staging-agent"}};
 	struct move_copy copy = {.plan = p,
@@ -596,6 +612,13 @@ supervisor_run_node(const struct plan *p)
 	    &s.children[AGENT], p->programs.agent, "--config", p->config, END);
 	child_add(&s.children[LIGHTTPD], p->programs.lighttpd, "-D", "-f",
 	    p->lighttpd_config, END);
+	s.reset = (struct reset){.plan = p,
+	    .agent = &s.children[AGENT],
+	    .connector = &s.children[CONNECTOR],
+	    .projector = &s.children[PROJECTOR],
+	    .lighttpd = &s.children[LIGHTTPD],
+	    .gateway = &s.children[GATEWAY]};
+	reset_init(&s.reset);
 	describe_gateway(&s.children[GATEWAY], p);
 	describe_projector(&s.children[PROJECTOR], p);
 	describe_connector(&s.children[CONNECTOR], p);

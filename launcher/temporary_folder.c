@@ -17,6 +17,7 @@
 #include "lib/array_size.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
+#include "lib/files/files.h"
 
 #define PREFIX "/" DATA_TEMPORARY_PREFIX
 
@@ -41,6 +42,40 @@ remove_tree(int status, void *folder)
 {
 	(void)status;
 	nftw(folder, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
+}
+
+struct emptying {
+	const char *folder;
+	const char *const *kept;
+	bool has_failed;
+};
+
+/* A files_each_f.  A dormant projector may make its key again at any time. */
+static bool
+remove_unless_kept(void *emptying, const char *name)
+{
+	struct emptying *e = emptying;
+	const char *const *kept;
+	struct stat st;
+	char *path;
+
+	for (kept = e->kept; *kept != NULL; kept++)
+		if (strcmp(name, *kept) == 0)
+			return true;
+	path = xasprintf("%s/%s", e->folder, name);
+	remove_tree(0, path);
+	e->has_failed = lstat(path, &st) == 0 &&
+			!slice_starts(slice_str(name), DATA_PROJECTOR_KEY);
+	free(path);
+	return !e->has_failed;
+}
+
+bool
+temporary_folder_empty(const char *folder, const char *const *kept)
+{
+	struct emptying e = {.folder = folder, .kept = kept};
+
+	return files_each(folder, remove_unless_kept, &e) == 0 && !e.has_failed;
 }
 
 int

@@ -4,6 +4,7 @@
 #ifndef LAUNCHER_TEMPORARY_FOLDER_H
 #define LAUNCHER_TEMPORARY_FOLDER_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 /*
@@ -12,6 +13,10 @@
  * parent is skipped if the path would exceed max_length bytes there.
  */
 const char *temporary_folder_make(size_t max_length);
+
+/* Remove all from such a folder but these names, up to a NULL.  False: more is
+ * left. */
+bool temporary_folder_empty(const char *folder, const char *const *kept);
 
 /*
  * Remove a folder of working files now, if it exists.  It is renamed first, so

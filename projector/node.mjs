@@ -54,6 +54,11 @@ export class Node {
     this.#key = key;
   }
 
+  /** @param {string} key that the data folder has now */
+  useKey(key) {
+    this.#key = key;
+  }
+
   /** @param {https.AgentOptions} options @returns {https.Agent} */
   #httpsAgent(options) {
     return this.#trust?.agent(options) ?? new https.Agent(options);

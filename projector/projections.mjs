@@ -25,7 +25,7 @@ import { check } from "./worker_requests.mjs";
  *   that it began with, those before were others' of its name; deleteEmitted: for whom
  */
 
-const PREFIX = "$projection-";
+export const PREFIX = "$projection-";
 const CONCURRENCY = 16; // requests at a time
 const PAUSE_MS = 1000;
 

@@ -8,6 +8,7 @@ import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { setFlagsFromString } from "node:v8";
 
+import { stayDormant } from "./dormancy.mjs";
 import { MAX_LIMIT, defaultLimits, isLimit } from "./engine/limits.mjs";
 import { disableSpare } from "./engine/pool.mjs";
 import { isKeyReplaced, readKey } from "./key.mjs";
@@ -34,6 +35,8 @@ Runs this node's user-defined projections while the node is master.
   --url URL      the node's address; default: the url setting in that file
   --log-format text|json  default: the log_format setting
   --no-spare     keep no process ready for the next projection
+  --dormant FILE  for a temporary store: wait for the first projection or
+                 index, and create FILE before reading it
   --help         show this help and exit
 
 Limits of a projection:
@@ -74,6 +77,7 @@ function readOptions() {
       "query-expiry": { type: "string", multiple: true },
       "log-format": { type: "string" },
       "no-spare": { type: "boolean" },
+      dormant: { type: "string" },
       help: { type: "boolean", short: "h" },
     } });
     configureLog(values["log-format"]);
@@ -85,7 +89,7 @@ function readOptions() {
     };
     const queryExpiry = values["query-expiry"] && readLimit(values, "query-expiry", 0);
     return { config: lastOf("config", values.config), url: lastOf("url", values.url), limits, queryExpiry, help: values.help,
-      logFormat: values["log-format"] };
+      logFormat: values["log-format"], dormant: values.dormant };
   } catch (error) {
     return fail(`${/** @type {Error} */ (error).message}; see --help`);
   }
@@ -167,7 +171,7 @@ Object.assign(defaultLimits, options.limits);
 for (const flag of [...SMALL, ...OPTIMIZE_LATER]) setFlagsFromString(flag);
 process.umask(0o077);
 const config = readConfig(options.config ?? (process.env.RILL_CONFIG || "/etc/rill/rill.json"));
-const key = keyIn(config.data);
+let key = keyIn(config.data);
 const node = new Node(options.url ?? config.url, key, config.trust);
 // Whatever it waits for: what has not been written yet is computed again, and the engines end with this process.
 for (const signal of ["SIGTERM", "SIGINT"]) process.on(signal, () => process.exit());
@@ -177,6 +181,26 @@ notifySystemd();
 /** @type {Projections | null} */
 let projections = null;
 let isServing = false;
+let reportStarted = () => {};
+
+/** @param {import("./worker_requests.mjs").Wake} [wake] */
+async function beginServing(wake) {
+  await serveWorkers(config.data, node, () => projections, wake);
+  isServing = true;
+  log(`serves ${options.url ?? config.url}`, "info", PROGRAM);
+}
+
+if (options.dormant !== undefined) {
+  const asked = new AbortController();
+  /** @type {Promise<void>} */
+  const started = new Promise((resolved) => (reportStarted = resolved));
+  await beginServing(() => {
+    asked.abort();
+    return started;
+  });
+  await stayDormant(node, config.data, options.dormant, asked.signal);
+  node.useKey(key = keyIn(config.data));
+}
 for (;;) {
   const { role, isReadOnly } = await askNode(node);
   // A new key alone would not do: the states in memory belong to the old store.
@@ -188,11 +212,8 @@ for (;;) {
   if (role === "master" && !projections) {
     projections = new Projections(node, options.queryExpiry, isReadOnly);
     await projections.started;
+    reportStarted();
   }
-  if ((role === "master" || role === "slave") && !isServing) {
-    await serveWorkers(config.data, node, () => projections);
-    isServing = true;
-    log(`serves ${options.url ?? config.url}`, "info", PROGRAM);
-  }
+  if ((role === "master" || role === "slave") && !isServing) await beginServing();
   await pause(isServing && !projections?.isIdle ? POLL_MS : FIRST_POLL_MS);
 }

@@ -14,6 +14,7 @@ import { feedOf } from "./source.mjs";
 
 /** @typedef {import("./engine/engine.mjs").Definition} Definition */
 /** @typedef {() => import("./projections.mjs").Projections | null} Running null: this node runs none */
+/** @typedef {() => Promise<void>} Wake ends dormancy, and is resolved when the projections have been read */
 /** @typedef {import("./engine/engine.mjs").Dialect} Dialect */
 
 const checks = new Limiter({ perOwner: 4, total: 8, maxWaiting: 28, timeoutMs: 20000 });
@@ -85,8 +86,9 @@ function replyTo(node, request) {
   return limited(checks, owner, () => check({ ...request, as: owner }));
 }
 
-/** @param {import("./node.mjs").Node} node @param {net.Socket} socket @param {Running} running */
-async function serve(node, socket, running) {
+/** @param {import("./node.mjs").Node} node @param {net.Socket} socket @param {Running} running
+ * @param {Wake} [wake] */
+async function serve(node, socket, running, wake) {
   socket.on("error", () => socket.destroy());
   /** @type {NodeJS.Timeout | undefined} */
   let keepalive;
@@ -102,6 +104,7 @@ async function serve(node, socket, running) {
       socket.destroy();
       return;
     }
+    await wake?.();
     socket.end(JSON.stringify(await replyTo(node, request)));
   } catch {
     socket.destroy();
@@ -125,15 +128,15 @@ function folderOfSockets(data) {
 
 /** Listen on a socket that only the node's user can open.
  * @param {string} data @param {import("./node.mjs").Node} node
- * @param {Running} running @returns {Promise<net.Server>} */
-export function serveWorkers(data, node, running) {
+ * @param {Running} running @param {Wake} [wake] @returns {Promise<net.Server>} */
+export function serveWorkers(data, node, running, wake) {
   const folder = folderOfSockets(data);
   // A socket's address has at most 107 bytes, however long the folder's is.
   const path = `/proc/self/fd/${openSync(folder, constants.O_RDONLY | constants.O_DIRECTORY)}/projector.socket`;
   // The last one's stays until then: where there is none, a node reports that the projector is missing.
   const draft = `${path}.new`;
   rmSync(draft, { force: true });
-  const server = net.createServer({ allowHalfOpen: true }, (socket) => serve(node, socket, running));
+  const server = net.createServer({ allowHalfOpen: true }, (socket) => serve(node, socket, running, wake));
   return new Promise((resolve, reject) => {
     server.on("error", reject);
     server.listen(draft, () => {

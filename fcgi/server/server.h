@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "fcgi/server/limits/open_files.h"
+#include "store/process/ipc/reset_link.h"
 
 struct response_cache;
 struct auth;
@@ -48,6 +49,7 @@ struct server {
 	struct front_trust *front_trust; /* NULL: nobody is trusted */
 	struct otlp_exporter *otlp;      /* may be NULL */
 	int listen_fd;
+	enum reset_right reset_right;
 };
 
 #endif

@@ -458,10 +458,12 @@ open_clients(struct server *server)
 enum err
 worker_run(const struct conf *conf, int listen_fd)
 {
-	struct worker w = {.server = {.conf = conf,
-			       .started = clock_now_ticks(),
-			       .listen_fd = listen_fd,
-			       .writes = pending_writes_new()}};
+	struct worker w = {
+	    .server = {.conf = conf,
+		.started = clock_now_ticks(),
+		.listen_fd = listen_fd,
+		.reset_right = reset_link_join_as_worker(conf->data),
+		.writes = pending_writes_new()}};
 	struct store_options o = {.program = "rill.fcgi",
 	    .conf = conf,
 	    .patience_ms = THREAD_POOL_TIMEOUT_MS,

@@ -415,7 +415,7 @@ on_stop(void *owner, int64_t elapsed_ms)
 	}
 }
 
-static const struct connection_ops ops = {1000, on_check, on_stop};
+static const struct connection_ops ops = {1000, on_check, on_stop, NULL};
 
 void
 http2_session_begin(struct gateway *g, uv_tcp_t *tcp,

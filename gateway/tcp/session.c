@@ -385,7 +385,7 @@ on_stop(void *owner, int64_t elapsed_ms)
 }
 
 static const struct connection_ops ops = {
-    CONNECTION_TICK_MS, on_check, on_stop};
+    CONNECTION_TICK_MS, on_check, on_stop, close_session};
 
 void
 tcp_session_begin(struct gateway *g, uv_tcp_t *tcp,

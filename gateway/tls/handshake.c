@@ -257,7 +257,7 @@ on_stop(void *owner, int64_t elapsed_ms)
 }
 
 static const struct connection_ops ops = {
-    CONNECTION_TICK_MS, on_check, on_stop};
+    CONNECTION_TICK_MS, on_check, on_stop, NULL};
 
 void
 tls_handshake_begin(struct gateway *g, uv_tcp_t *tcp, const struct port *port)

@@ -18,6 +18,7 @@
 #include "lib/clock.h"
 #include "lib/program_path.h"
 #include "lib/spawn.h"
+#include "store/process/ipc/reset_link.h"
 
 #define KILLED_BY 128 /* plus the signal, as shells report it */
 
@@ -122,6 +123,9 @@ keep_worker(const char *path)
 		started_ms = clock_mono_ms();
 		if ((status = run_worker(path, &stop_or_death)) < 0)
 			return EX_OK;
+		unsetenv("RILL_LAST_STATUS");
+		if (status == RESET_EXIT_STATUS)
+			continue;
 		snprintf(text, sizeof(text), "%d", status);
 		setenv("RILL_LAST_STATUS", text, 1); /* the next one logs it */
 		if (clock_mono_ms() - started_ms > QUICK_DEATH_MS)

@@ -60,6 +60,7 @@
 #define DATA_PROJECTOR_KEY    "projector.key"
 #define DATA_CONNECTOR_SOCKET "connector.socket"
 #define DATA_FETCHER_SOCKET   DATA_CACHE_FOLDER "/requests"
+#define DATA_RESET_SOCKET     "reset.socket"
 #define DATA_CONNECTOR_LOCK   "connector.lock"
 #define DATA_REACHED_FOLDER   "reached" /* see store/connectors/reached.h */
 

@@ -172,10 +172,25 @@ files_add(struct files_draft *f, const void *bytes, size_t n)
 	return r;
 }
 
+static bool skips_flushes;
+
+void
+files_stop_flushing(void)
+{
+	skips_flushes = true;
+}
+
+bool
+files_are_flushed(void)
+{
+	return !skips_flushes;
+}
+
 int
 files_end(struct files_draft *f, bool is_whole)
 {
-	int r = is_whole && fsync(f->fd) != 0 ? errno : 0;
+	int r =
+	    is_whole && files_are_flushed() && fsync(f->fd) != 0 ? errno : 0;
 
 	return close_both(-1, f->fd, r);
 }
@@ -374,7 +389,7 @@ files_flush_names(const char *dir)
 
 	if (fd < 0)
 		return errno;
-	if (fsync(fd) != 0)
+	if (files_are_flushed() && fsync(fd) != 0)
 		r = errno;
 	return close_both(fd, -1, r);
 }

@@ -13,6 +13,13 @@
 
 #include "lib/err.h"
 
+/*
+ * For a process whose files will not be read after a power failure: have the
+ * flushes here and in store/bdb do nothing.  Call it before there are threads.
+ */
+void files_stop_flushing(void);
+bool files_are_flushed(void);
+
 /* Told of each stretch of bytes that is done.  False: stop, with ECANCELED. */
 typedef bool files_step_f(void *arg, const void *bytes, size_t n);
 

@@ -15,7 +15,7 @@ import { Evaluator } from "./evaluator.mjs";
 
 export const DEFINITIONS = "$all-indexes";
 
-const RUNTIME = "/index-runtime";
+export const RUNTIME = "/index-runtime";
 const RETRY_MS = 1000;
 const LIVE_PAUSE_MS = 10; // so that not every append costs a commit
 // Results are collected up to these limits: the more events a batch has, the more of them share a row.

@@ -124,6 +124,7 @@ struct json_t *ctl_set_aside_names(const struct conf *);
  */
 int ctl_scavenge(const struct ctl_args *);
 int ctl_scavenge_remote(struct ctl_remote *);
+int ctl_reset(struct ctl_remote *);
 
 /* Waits for all nodes that are heard.  EX_TEMPFAIL: one is away. */
 int ctl_purge(const struct ctl_args *);

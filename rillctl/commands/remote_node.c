@@ -1,5 +1,5 @@
 /*
- * remote_node - status, cluster, backup and scavenge over HTTP.
+ * remote_node - status, cluster, backup, scavenge and reset over HTTP.
  *
  * Documents are translated into those of the local commands, so that --json has
  * the same members either way.
@@ -459,4 +459,15 @@ ctl_scavenge_remote(struct ctl_remote *r)
 	json_object_del(last, "error");
 	ctl_report_scavenged(last, r->args->json);
 	return EX_OK;
+}
+
+int
+ctl_reset(struct ctl_remote *r)
+{
+	const int status = ctl_remote_post(r, "/admin/reset");
+
+	if (status == EX_OK)
+		puts(r->args->json ? "{\"reset\": true}"
+				   : "The store was reset.");
+	return status;
 }

@@ -186,6 +186,7 @@ const struct ctl_command ctl_syntax_commands[] = {
 	EITHER | TAKES_PURGE, ctl_purge, ctl_purge_remote},
     {"purge-status", NULL, "", "show which nodes have purged", EITHER,
 	ctl_purge_status, ctl_purge_status_remote},
+    {"reset", NULL, "", "empty a temporary store", REMOTE, NULL, ctl_reset},
     {"backup", NULL, "[DIR]", "back up the running store", EITHER | TAKES_FULL,
 	ctl_backup, ctl_backup_remote},
     {"backup", "create", "[DIR]", "the same", EITHER | TAKES_FULL, ctl_backup,

@@ -103,6 +103,8 @@ flush_fd(int fd)
 {
 	int r;
 
+	if (!files_are_flushed())
+		return 0;
 	while ((r = fdatasync(fd)) != 0 && errno == EINTR)
 		continue;
 	return r == 0 ? 0 : give_up_flush(fd, errno);

@@ -62,7 +62,7 @@ fill_with_zeros(struct files_draft *f, size_t bytes)
 	while (r == 0 && (left = bytes - (size_t)f->n) > 0) {
 		r = files_add(f, zeros, MIN(left, sizeof(zeros)));
 		if (r == 0 && (size_t)f->n % PIECE_BYTES == 0 &&
-		    fdatasync(f->fd) != 0)
+		    files_are_flushed() && fdatasync(f->fd) != 0)
 			r = errno;
 	}
 	return r;

@@ -34,7 +34,9 @@
 #include "store/process/wakeup.h"
 #include "store/process/writer/writer.h"
 
-#define RETRY_MS        20  /* between two tries to get in */
+#define RETRY_MS        20 /* between two tries to get in */
+#define RETRY_SOON_MS   2  /* instead, for the first few */
+#define SOON_TRIES      100
 #define RETRY_FAILED_MS 250 /* after an environment that would not open */
 #define LOST_MS         150 /* inside, after the agent dismissed us */
 #define LOOK_LOST_MS    50
@@ -456,6 +458,7 @@ reside(void *arg)
 {
 	struct store *st = arg;
 	enum err e, last = ERR_OK;
+	int64_t tries = 0;
 	sigset_t nudge;
 
 	/* The thread that opened the store may have blocked the signal. */
@@ -469,8 +472,9 @@ reside(void *arg)
 		} else {
 			if (e != last)
 				log_info("store", "waiting: %s", err_text(e));
-			clock_sleep_ms(
-			    e == ERR_UNAVAILABLE ? RETRY_MS : RETRY_FAILED_MS);
+			clock_sleep_ms(e != ERR_UNAVAILABLE   ? RETRY_FAILED_MS
+				       : tries++ < SOON_TRIES ? RETRY_SOON_MS
+							      : RETRY_MS);
 		}
 		last = e;
 	}

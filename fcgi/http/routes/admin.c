@@ -1,16 +1,19 @@
 /*
- * admin - /admin/...: backups, scavenges, purges, shutdown, the node's role.
+ * admin - /admin/...: backups, scavenges, purges, resets, shutdown, the node's
+ * role.
  */
 #include "config.h"
 
 #include <jansson.h>
 #include <stdlib.h>
 
+#include "fcgi/auth/cross_site.h"
 #include "fcgi/http/formats/json_out.h"
 #include "fcgi/http/media.h"
 #include "fcgi/http/options.h"
 #include "fcgi/http/response.h"
 #include "fcgi/http/routes/routes.h"
+#include "fcgi/server/fastcgi/records.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -20,6 +23,7 @@
 #include "lib/config/conf.h"
 #include "lib/identity.h"
 #include "store/process/ipc/control.h"
+#include "store/process/ipc/reset_link.h"
 
 #define JSON_TYPE   "application/json; charset=utf-8"
 #define NO_SCAVENGE "00000000-0000-0000-0000-000000000000"
@@ -157,6 +161,42 @@ static void
 shut_down(struct request *r)
 {
 	operations_shut_down(r);
+}
+
+/* This process ends in the reset, and rill sends the reply that is left to it.
+ */
+static void
+hand_over_reset(struct request *r)
+{
+	struct buf reply = {0};
+
+	records_add_answer(&reply, r->fcgx.requestId,
+	    (struct answer){
+		.head = slice_str("Status: 204 No Content\r\n\r\n")});
+	if (!buf_failed(&reply))
+		reset_link_ask(
+		    r->server->conf->data, r->fcgx.ipcFd, buf_slice(&reply));
+	buf_fini(&reply);
+	operations_refuse(r, "The store was not reset: the node is stopping, "
+			     "or too many resets are waiting.");
+}
+
+static void
+reset(struct request *r)
+{
+	const enum reset_right right = r->server->reset_right;
+
+	if (!identity_is_admin(r->who) &&
+	    (right != RESET_BY_ANYBODY || cross_site_detected(r)))
+		fail_because(r, ERR_DENIED,
+		    "Only members of $admins can reset a store.");
+	else if (right == RESET_BY_NOBODY)
+		fail_because(r, ERR_CONFLICT,
+		    "Only a temporary store without a cluster or a backup can "
+		    "be reset. "
+		    "For tests, start a node with `rill --temporary`.");
+	else
+		hand_over_reset(r);
 }
 
 /* Answer with the agent's report. */
@@ -299,6 +339,7 @@ const struct resource http_admin_routes[] = {
 	{POST(NULL, NULL, merge_indexes)}},
     {"/admin/reloadconfig", CALLERS_USUAL, "POST, OPTIONS",
 	{POST(NULL, NULL, reload_config)}},
+    {"/admin/reset", CALLERS_USUAL, "POST, OPTIONS", {POST(NULL, NULL, reset)}},
     {"/admin/shutdown", CALLERS_USUAL, "POST, OPTIONS",
 	{POST(NULL, NULL, shut_down)}},
     {.path = NULL},
