@@ -32,8 +32,8 @@ dev_packages="clang clang-format cppcheck libclang-rt-dev valgrind shellcheck
     pyflakes3 debhelper mmdebstrap python3-pip python3-venv libhttp-parser-dev ccache
     llvm mold"
 
-# What `make deb` needs: debian/control has the same libraries.
-deb_packages="debhelper dpkg-dev fakeroot"
+# What `make deb` and `make bundle` need: debian/control has the same libraries.
+deb_packages="debhelper dpkg-dev fakeroot lighttpd-mod-openssl python3"
 
 # What `make bench` compares with; without wrk it measures nothing.  It builds
 # Rill 0.4.0, which needs http-parser.
@@ -59,7 +59,7 @@ still builds, and runs as a single node.
 
   --install-deps=run    what building and running Rill need
   --install-deps        the same, and what make check needs
-  --install-deps=deb    what make deb needs
+  --install-deps=deb    what make deb and make bundle need
   --install-deps=dev    what make check needs, and the developers' tools: clang,
                         valgrind and linters; nginx, Apache, HAProxy, Chromium and
                         KurrentDB's clients, whose tests are skipped without them

@@ -189,12 +189,14 @@ step_bundle() {
         BUNDLE_XZ=-9
         systems+=(bullseye trixie)
     fi
-    rm -f "$work"/plain/dist/*-linux-*
+    rm -f "$work"/plain/dist/*linux* # of another version
     make_quietly -C "$work/plain" bundle BUNDLE_XZ=$BUNDLE_XZ
     archive=$(echo "$work"/plain/dist/rill-*-linux-*.tar.xz)
     tests/package/bundle.sh "$archive" "$work/bundle" "${systems[@]}"
     heading "as a service"
     tests/package/bundle_service.sh "$archive" "$work/bundle"
+    heading "the wheel and the npm package"
+    tests/package/fixtures.sh "$work/plain/dist"
 }
 
 step_from_source() {

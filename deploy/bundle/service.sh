@@ -103,7 +103,7 @@ start_units() {
         echo 'rill-setup: for JavaScript projections, install Node.js 18 or later, and run this again'
     fi
     systemctl daemon-reload
-    systemctl restart rill.target && systemctl --quiet enable --now "$@" ||
+    { systemctl restart rill.target && systemctl --quiet enable --now "$@"; } ||
         fail "a service does not start; see \`journalctl -u 'rill-*'\`"
 }
 
