@@ -5,6 +5,7 @@
 #include <libgen.h>
 #include <limits.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
@@ -94,9 +95,9 @@ locate_tree(void)
 
 	if (!files_share_inode(folder, own->installed)) {
 		if (strcmp(strrchr(folder, '/') + 1, own->built) == 0)
-			strcpy(build_folder, dirname(folder));
+			snprintf(build_folder, PATH_MAX, "%s", dirname(folder));
 		else if (is_in_tree(folder))
-			strcpy(moved_to, folder);
+			snprintf(moved_to, PATH_MAX, "%s", folder);
 	}
 	free(copy);
 }

@@ -26,7 +26,7 @@ host_roots_append(struct buf *pem, const char *path)
 	struct stat st;
 	const bool has_any =
 	    stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
-	    files_load(path, &text) == 0 && text.n > 0 &&
+	    files_load(path, &text) == 0 && !buf_failed(&text) && text.n > 0 &&
 	    memmem(text.p, text.n, PEM_MARK, strlen(PEM_MARK)) != NULL;
 
 	if (has_any) {
@@ -42,7 +42,7 @@ static bool
 has_certificates(const char *path)
 {
 	struct buf pem = {0};
-	const bool has = host_roots_append(&pem, path);
+	const bool has = host_roots_append(&pem, path) && !buf_failed(&pem);
 
 	buf_fini(&pem);
 	return has;

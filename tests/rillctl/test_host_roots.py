@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 import pytest
 
+import sanitizers
 from authority import Authority
 from node import BUILD
 from secure_node import SecureNode
@@ -37,7 +38,8 @@ def is_trusted(node: SecureNode, etc: pathlib.Path, *options: object, **variable
     done = subprocess.run(
         ["unshare", "-rm", "sh", "-c", 'mount --bind "$0" /etc && exec "$@"', etc, BUILD / "store/rillctl",
          "--url", f"https://localhost:{node.port}", *options, "streams"],
-        env={"PATH": os.environ["PATH"], "RILL_USER": "admin", "RILL_PASSWORD": "changeit", **variables},
+        env={"PATH": os.environ["PATH"], "RILL_USER": "admin", "RILL_PASSWORD": "changeit",
+             **sanitizers.environment(), **variables},
         text=True, capture_output=True, timeout=60, check=False)
     assert done.returncode == 0 or "certificate" in done.stderr, done.stderr
     return done.returncode == 0

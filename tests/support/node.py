@@ -15,6 +15,7 @@ import uuid
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("RILL_BUILDDIR", SOURCE))
+os.environ["RILL_TETHER"] = str(BUILD.resolve() / "launcher/rill-tether")  # for a projector that rill does not start
 
 START_SECONDS = 60  # sanitizers on a busy machine are slow
 STOP_SECONDS = 60
