@@ -108,14 +108,21 @@ child_signal(const struct child *c, int signal)
 }
 
 /* One that has only just been forked has no group of its own yet. */
+void
+child_kill(const struct child *c)
+{
+	if (c->is_running)
+		kill(c->pid, SIGKILL);
+	if (c->pid != 0)
+		kill(-c->pid, SIGKILL);
+}
+
 pid_t
 child_discard(struct child *c)
 {
 	const pid_t group = c->pid;
 
-	child_signal(c, SIGKILL);
-	if (group != 0)
-		kill(-group, SIGKILL);
+	child_kill(c);
 	c->pid = 0;
 	c->is_running = false;
 	c->started_ms = 0;

@@ -42,8 +42,11 @@ void child_start(struct child *);
 /* To the child; once it has exited, to whatever is left of its group. */
 void child_signal(const struct child *, int signal);
 
+/* SIGKILL to all of its group. */
+void child_kill(const struct child *);
+
 /*
- * Kill all of its group, and count it as never started.  Returns the group,
+ * The same, and count it as never started.  Returns the group,
  * which may still have processes; 0: there was none.
  */
 pid_t child_discard(struct child *);

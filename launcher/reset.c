@@ -134,6 +134,20 @@ reset_has_workers(const struct reset *r)
 	       (r->step != RESET_ENDING && n >= r->plan->workers);
 }
 
+bool
+reset_has_dying(struct reset *r)
+{
+	bool has = false;
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(r->killed); i++)
+		if (r->killed[i] != 0 && kill(-r->killed[i], 0) == 0)
+			has = true;
+		else
+			r->killed[i] = 0;
+	return has;
+}
+
 static void
 kill_projector_if_awake(struct reset *r)
 {
@@ -167,7 +181,6 @@ have_all_ended(struct reset *r)
 {
 	const struct reset_member *m;
 	bool have = true;
-	size_t i;
 
 	for (m = r->members; m < r->members + r->nmembers; m++) {
 		have = have && !m->has_entered;
@@ -175,12 +188,7 @@ have_all_ended(struct reset *r)
 			kill(m->pid, SIGKILL);
 	}
 	kill_projector_if_awake(r);
-	for (i = 0; i < ARRAY_SIZE(r->killed); i++)
-		if (r->killed[i] != 0 && kill(-r->killed[i], 0) == 0)
-			have = false;
-		else
-			r->killed[i] = 0;
-	return have;
+	return !reset_has_dying(r) && have;
 }
 
 /* With the key goes the right of any request that a sidecar has left behind. */

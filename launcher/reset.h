@@ -71,6 +71,9 @@ bool reset_advance(struct reset *);
 /* Whether a probe would be answered, and not wait for reset_advance(). */
 bool reset_has_workers(const struct reset *);
 
+/* Whether a process that it has killed still exists; the caller reaps them. */
+bool reset_has_dying(struct reset *);
+
 /* When the node stops: give up a reset, and let nobody wait any longer. */
 void reset_fini(struct reset *);
 

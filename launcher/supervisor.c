@@ -386,7 +386,9 @@ await_first_response(struct supervisor *s)
 static void
 watch_programs(struct supervisor *s)
 {
+	const int64_t slow = clock_mono_ms() + SLOW_START_MS;
 	struct announcer announcer = {0};
+	bool is_awaited;
 
 	health_listen(s->health);
 	banner_print(s->plan);
@@ -404,8 +406,12 @@ watch_programs(struct supervisor *s)
 		if (s->parent.ready_fd >= 0 &&
 		    health_takes_appends(s->plan->web_socket, s->plan->store))
 			parent_tell_ready(&s->parent, s->plan);
-		await_events(
-		    s, s->parent.ready_fd >= 0 ? QUICK_TICK_MS : TICK_MS);
+		is_awaited =
+		    s->parent.ready_fd >= 0 ||
+		    (s->plan->as_kurrentdb && announcer.announced == ROLE_NONE);
+		await_events(s, is_awaited && clock_mono_ms() < slow
+				    ? QUICK_TICK_MS
+				    : TICK_MS);
 	}
 }
 
@@ -458,7 +464,9 @@ await_exit(struct supervisor *s, const struct child *c)
 
 /*
  * SIGINT has lighttpd finish its requests first, but is lost while it starts.
- * A long poll can last for minutes; its worker answers it on SIGTERM.
+ * A long poll can last for minutes; its worker answers it on SIGTERM.  When
+ * lighttpd has closed the last idle connection, it sleeps for a second before
+ * it notices; SIGCHLD wakes it, and does nothing else.
  */
 static void
 stop_lighttpd(struct supervisor *s)
@@ -471,20 +479,32 @@ stop_lighttpd(struct supervisor *s)
 	int n;
 
 	child_signal(c, is_graceful ? SIGINT : SIGTERM);
-	while (c->is_running && clock_mono_ms() < deadline)
+	while (c->is_running && clock_mono_ms() < deadline) {
+		child_signal(c, SIGCHLD);
 		await_events(s, QUICK_TICK_MS);
+	}
 	if (!c->is_running && !is_graceful)
 		child_signal(c, SIGTERM);
 	for (n = c->is_running ? child_list(c->pid, pids) : 0; n > 0; n--)
 		kill(pids[n - 1], SIGTERM);
 }
 
+/* A temporary store is about to be removed, so no work is worth finishing. */
+static void
+kill_programs(struct supervisor *s)
+{
+	struct child *c;
+
+	for (c = s->children; c < s->children + CHILDREN; c++)
+		child_kill(c);
+	for (c = s->children; c < s->children + CHILDREN; c++)
+		await_exit(s, c);
+}
+
 /* Each is stopped before those that it needs to finish its work. */
 static void
 stop_programs(struct supervisor *s)
 {
-	systemd_notify("STOPPING=1");
-	reset_fini(&s->reset);
 	child_signal(&s->children[PROJECTOR], SIGTERM);
 	child_signal(&s->children[CONNECTOR], SIGTERM);
 	await_exit(s, &s->children[PROJECTOR]);
@@ -495,6 +515,16 @@ stop_programs(struct supervisor *s)
 	await_exit(s, &s->children[LIGHTTPD]);
 	child_signal(&s->children[AGENT], SIGTERM);
 	await_exit(s, &s->children[AGENT]);
+}
+
+/* Those of a reset that was given up could still write to the folder. */
+static void
+await_discarded(struct supervisor *s)
+{
+	const int64_t deadline = clock_mono_ms() + CHILD_STOP_MS;
+
+	while (reset_has_dying(&s->reset) && clock_mono_ms() < deadline)
+		await_events(s, QUICK_TICK_MS);
 }
 
 static void
@@ -634,7 +664,13 @@ supervisor_run_node(const struct plan *p)
 		watch_programs(&s);
 	if (!s.is_stopping && (dead = find_dead(&s)) != NULL)
 		report_exit(&s, dead);
-	stop_programs(&s);
+	systemd_notify("STOPPING=1");
+	reset_fini(&s.reset);
+	if (s.is_stopping && p->wants_temporary)
+		kill_programs(&s);
+	else
+		stop_programs(&s);
+	await_discarded(&s);
 	if (!s.has_failed)
 		console_print("stopped");
 	return s.has_failed ? EXIT_FAILURE : EXIT_SUCCESS;

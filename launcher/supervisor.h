@@ -5,7 +5,8 @@
  * lighttpd or the gateway exits, the rest is stopped too, for whatever restarts
  * rill.  Orphans are adopted and reaped, so rill can be process 1.  A move from
  * KurrentDB's folder (launcher/move/copy.h) runs between opening the ports and
- * the banner.
+ * the banner.  The programs of a temporary store are replaced at each reset
+ * (launcher/reset.h).
  */
 #ifndef LAUNCHER_SUPERVISOR_H
 #define LAUNCHER_SUPERVISOR_H

@@ -59,7 +59,7 @@ try_mapping(const struct probe *p)
 static int
 try_file_flush(const struct probe *p)
 {
-	return fdatasync(p->fd) == 0 ? 0 : errno;
+	return !files_are_flushed() || fdatasync(p->fd) == 0 ? 0 : errno;
 }
 
 static int
