@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include "fcgi/grpc/messages/append.h"
+#include "fcgi/grpc/messages/oneof.h"
 #include "fcgi/service/append/new_events.h"
 #include "lib/buf.h"
 #include "store/events/protobuf.h"
@@ -26,7 +27,7 @@ append_read_expected(const Pb__WriteOptions *o, int64_t *expected)
 		*expected = EXPECT_STREAM;
 		return true;
 	case PB__WRITE_OPTIONS__EXPECTED__NOT_SET:
-	case _PB__WRITE_OPTIONS__EXPECTED__CASE_IS_INT_SIZE:
+	case ONEOF_PADDING(PB__WRITE_OPTIONS__EXPECTED):
 		break;
 	}
 	return false;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "fcgi/grpc/messages/group_settings.h"
+#include "fcgi/grpc/messages/oneof.h"
 #include "fcgi/server/request.h"
 #include "fcgi/service/consistent_read.h"
 #include "fcgi/service/groups.h"
@@ -48,7 +49,7 @@ read_stream(const Pb__StreamFrom *f, int64_t *start)
 		*start = -1;
 		return true;
 	case PB__STREAM_FROM__FROM__NOT_SET:
-	case _PB__STREAM_FROM__FROM__CASE_IS_INT_SIZE:
+	case ONEOF_PADDING(PB__STREAM_FROM__FROM):
 		break;
 	}
 	return false;
@@ -72,7 +73,7 @@ read_all(const Pb__GroupAllFrom *f, int64_t *start)
 		*start = -1;
 		return true;
 	case PB__GROUP_ALL_FROM__FROM__NOT_SET:
-	case _PB__GROUP_ALL_FROM__FROM__CASE_IS_INT_SIZE:
+	case ONEOF_PADDING(PB__GROUP_ALL_FROM__FROM):
 		break;
 	}
 	return false;
@@ -87,7 +88,7 @@ read_start(const Pb__GroupOptions *o, int64_t *start)
 	case PB__GROUP_OPTIONS__FEED_ALL:
 		return read_all(o->all, start);
 	case PB__GROUP_OPTIONS__FEED__NOT_SET:
-	case _PB__GROUP_OPTIONS__FEED__CASE_IS_INT_SIZE:
+	case ONEOF_PADDING(PB__GROUP_OPTIONS__FEED):
 		break;
 	}
 	*start = place_of(o->settings->old_number);

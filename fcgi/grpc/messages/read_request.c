@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "fcgi/grpc/messages/oneof.h"
 #include "fcgi/grpc/messages/read_request.h"
 #include "lib/alloc.h"
 #include "store/events/filter_expression.h"
@@ -57,7 +58,7 @@ read_stream(
 		c->at_end = true;
 		return true;
 	case PB__STREAM_FROM__FROM__NOT_SET:
-	case _PB__STREAM_FROM__FROM__CASE_IS_INT_SIZE:
+	case ONEOF_PADDING(PB__STREAM_FROM__FROM):
 		break;
 	}
 	return reject(
@@ -95,7 +96,7 @@ read_all(struct read_call *c, const Pb__AllFrom *f, char why[READ_CALL_WHY])
 		c->at_end = true;
 		return true;
 	case PB__ALL_FROM__FROM__NOT_SET:
-	case _PB__ALL_FROM__FROM__CASE_IS_INT_SIZE:
+	case ONEOF_PADDING(PB__ALL_FROM__FROM):
 		break;
 	}
 	return reject(

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "fcgi/grpc/messages/oneof.h"
 #include "fcgi/grpc/messages/value.h"
 #include "lib/alloc.h"
 #include "lib/json/json.h"
@@ -135,7 +136,7 @@ print_value(struct printer *p, struct slice value)
 		break;
 	case PB__VALUE__KIND_NULL:
 	case PB__VALUE__KIND__NOT_SET:
-	case _PB__VALUE__KIND__CASE_IS_INT_SIZE:
+	case ONEOF_PADDING(PB__VALUE__KIND):
 		buf_add_str(p->json, "null");
 	}
 	return ERR_OK;
