@@ -219,9 +219,9 @@ def test_connectors_run_under_all_that_their_unit_forbids(confined):
 def test_a_call_that_a_unit_does_not_allow_ends_the_program(confined):
     """Else the test above would show nothing."""
     backend = confined(lambda unit: unit.replace(
-        "UMask=", "SystemCallFilter=~fdatasync\nUMask="))
+        "UMask=", "SystemCallFilter=~clone3\nUMask="))
     wait_until(lambda: f"killed by signal {signal.SIGSYS:d}" in backend.output,
-               START_SECONDS, "the first flush ends the custodian")
+               START_SECONDS, "its first thread ends the custodian")
 
 
 @pytest.mark.parametrize(
