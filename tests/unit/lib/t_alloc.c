@@ -42,6 +42,9 @@ use_up_memory(void)
 	size_t n;
 
 	assert_int_equal(setrlimit(RLIMIT_AS, &max), 0);
+	/* qemu-user ignores the limit, and the loop would drain the machine. */
+	if ((block = malloc(2 * SPARE_BYTES)) != NULL)
+		_exit(1);
 	for (n = SPARE_BYTES; n >= 16; n /= 2)
 		do
 			block = malloc(n);
