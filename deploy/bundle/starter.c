@@ -18,6 +18,9 @@
 #include <unistd.h>
 
 #define NAME (strrchr(PLACE, '/') + 1)
+#define KEEP_WHOLE                                                           \
+	"keep the archive's folder whole, and link to this program instead " \
+	"of copying it"
 
 static _Noreturn void
 die(const char *path, const char *advice)
@@ -31,12 +34,12 @@ die(const char *path, const char *advice)
 static int
 measure_top(const char *self)
 {
-	const char *end = self + strlen(self), *c, *slash;
+	const int n = (int)strlen(self) - (int)strlen(PLACE);
 
-	for (c = PLACE; (c = strchr(c, '/')) != NULL; c++)
-		if ((slash = memrchr(self, '/', (size_t)(end - self))) != NULL)
-			end = slash;
-	return (int)(end - self);
+	errno = ENOENT;
+	if (n < 0 || strcmp(self + n, PLACE) != 0)
+		die(".." LIBRARIES, KEEP_WHOLE);
+	return n;
 }
 
 static char *
@@ -48,8 +51,7 @@ find_file(const char *self, const char *name)
 		name) < 0)
 		die(name, "free some memory");
 	if (access(path, R_OK) != 0)
-		die(path, "keep the archive's folder whole, and link to this "
-			  "program instead of copying it");
+		die(path, KEEP_WHOLE);
 	return path;
 }
 
