@@ -13,6 +13,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/file_system.h"
 #include "lib/files/files.h"
+#include "lib/files/mount.h"
 
 #define NO_EFFECT                                                  \
 	(-1) /* in place of an errno: the call only claims success \
@@ -26,7 +27,24 @@ struct probe {
 	const char *dir;
 	char *path;
 	int fd, other;
+	bool skips_flushes; /* they take milliseconds */
 };
+
+static bool
+is_known_to_flush(const char *dir)
+{
+	static const char *const types[] = {
+	    "btrfs", "ext4", "overlay", "tmpfs", "xfs"};
+	bool is = false;
+	struct mount m;
+	size_t i;
+
+	if (mount_find(&m, dir))
+		for (i = 0; i < ARRAY_SIZE(types); i++)
+			is = is || slice_is(m.type, types[i]);
+	mount_fini(&m);
+	return is;
+}
 
 static int
 try_locks(const struct probe *p)
@@ -59,13 +77,13 @@ try_mapping(const struct probe *p)
 static int
 try_file_flush(const struct probe *p)
 {
-	return !files_are_flushed() || fdatasync(p->fd) == 0 ? 0 : errno;
+	return p->skips_flushes || fdatasync(p->fd) == 0 ? 0 : errno;
 }
 
 static int
 try_folder_flush(const struct probe *p)
 {
-	return files_flush_names(p->dir);
+	return p->skips_flushes ? 0 : files_flush_names(p->dir);
 }
 
 /* Some servers refuse to replace a file that is open, so neither is. */
@@ -117,6 +135,7 @@ bool
 file_system_check(const char *dir, char why[FILE_SYSTEM_WHY_SIZE])
 {
 	struct probe p = {.dir = dir,
+	    .skips_flushes = !files_are_flushed() || is_known_to_flush(dir),
 	    .path = xasprintf("%s/" DATA_PROBE ".%d", dir, (int)getpid())};
 	bool is_fit = true;
 	int result;

@@ -163,7 +163,7 @@ def test_the_agent_alone_uses_systemds_runtime_folder(on_volume: Callable) -> No
     ("folder-flushes", "fsync of folders"),
     ("replacing", "a rename that replaces a file")])
 def test_a_start_names_what_is_missing(on_volume: Callable, lacks: str, named: str) -> None:
-    node = on_volume(lacks)
+    node = on_volume(lacks, mount="fuse rw")
     assert f"lacks {named}" in node.refusal()
     assert not list(node.store.glob("probe*"))
 
