@@ -53,7 +53,7 @@ for program in /usr/libexec/virtiofsd /usr/lib/qemu/virtiofsd; do
 done
 
 guest='mount -t 9p share /mnt && bash /mnt/file_systems_guest.sh >/dev/ttyS1 2>&1'
-qemu-system-x86_64 -nodefaults -display none -no-reboot -nic none -cpu max -smp 2 -m 3G \
+qemu-system-x86_64 -nodefaults -display none -no-reboot -nic none -cpu Nehalem -smp 2 -m 3G \
     -object memory-backend-memfd,id=memory,size=3G,share=on -numa node,memdev=memory \
     -serial "file:$folder/console" -serial stdio "${virtiofs[@]}" \
     -drive "file=$base/disk,format=raw,if=virtio,snapshot=on" \

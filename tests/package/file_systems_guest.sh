@@ -52,7 +52,7 @@ contain() { # VOLUME OPTION... -- ARGUMENT...
         options+=("$1")
         shift
     done
-    podman --events-backend none run --network host --log-driver k8s-file \
+    podman run --network host --log-driver k8s-file \
         --env-file "$share/environment" --volume "$volume:/var/lib/rill" "${options[@]}" \
         --rootfs /srv/image:O "${@:2}"
 }
@@ -147,6 +147,7 @@ try_kind() {
         claim "it verifies when stopped" contain "$restarted" --rm -- rillctl verify --data /var/lib/rill
 }
 
+printf "%s\n" "[engine]" 'cgroup_manager = "cgroupfs"' 'events_logger = "none"' >/etc/containers/containers.conf
 ip link set lo up
 mkdir -p /srv/image
 mount /dev/vdb /srv/image
@@ -160,7 +161,7 @@ for kind in ${kinds:-$all_kinds}; do
         podman logs --tail 25 node
     }
     podman rm --all --force --time 0 >/dev/null
-    umount --quiet /srv/volume /srv/second
+    umount /srv/volume /srv/second 2>/dev/null
 done
 if [[ -z $failed ]]; then
     touch "$share/passed"
