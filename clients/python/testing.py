@@ -61,7 +61,8 @@ class TemporaryStore:
         self._timeout = timeout
         self._program = _find_program()
         # Unlike a pipe, a file never fills up. It has no name, so kill -9 leaves nothing behind.
-        self._log_file = tempfile.TemporaryFile("a+b")
+        with tempfile.NamedTemporaryFile() as named:  # TemporaryFile() would not set O_APPEND
+            self._log_file = open(named.name, "a+b")
         self._log_start = 0
         self._last_log = ""
         with contextlib.ExitStack() as on_failure:

@@ -29,8 +29,8 @@ fi
     (cd node && npm install --silent --no-audit --no-fund --no-package-lock)
 
 # One folder each: they want different versions of what they build on.
-# DuckDB is for the test of docs/sql.md.
-for package in kurrentdbclient-1.3.5 esdbclient-1.1.7 duckdb-2.0.1; do
+# DuckDB is for the test of docs/sql.md, and pytest-xdist for that of docs/testing.md.
+for package in kurrentdbclient-1.3.5 esdbclient-1.1.7 duckdb-2.0.1 pytest_xdist-3.8.0; do
     name=${package%-*}
     [ -d "$to/python/$name/$package.dist-info" ] ||
         /usr/bin/python3 -m pip install --quiet --disable-pip-version-check \
