@@ -17,6 +17,7 @@
 #include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "lib/net/node_socket.h"
 #include "store/process/ipc/reset_link.h"
 
@@ -201,7 +202,7 @@ empty_store(struct reset *r)
 		return false;
 	}
 	if (r->projector->pid == 0)
-		unlink(RESET_PROJECTOR_WOKE);
+		disposal_remove(RESET_PROJECTOR_WOKE, PERMIT_NONE);
 	r->nserved = r->naskers;
 	r->step = RESET_STARTING;
 	return true;

@@ -409,7 +409,8 @@ watch_programs(struct supervisor *s)
 		is_awaited =
 		    s->parent.ready_fd >= 0 ||
 		    (s->plan->as_kurrentdb && announcer.announced == ROLE_NONE);
-		await_events(s, is_awaited && clock_mono_ms() < slow
+		await_events(s, s->reloading_until != 0 ||
+					(is_awaited && clock_mono_ms() < slow)
 				    ? QUICK_TICK_MS
 				    : TICK_MS);
 	}

@@ -119,9 +119,7 @@ print_overview(bool is_complete)
 		print_options(~0u);
 	} else {
 		puts("\nName a node with --url or --data, sign in with --user, "
-		     "and in scripts use\n"
-		     "--json. \"rillctl help all\" lists every command and "
-		     "option.");
+		     "and script with --json.");
 	}
 }
 

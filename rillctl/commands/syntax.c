@@ -168,8 +168,9 @@ const struct ctl_command ctl_syntax_commands[] = {
     {"connectors", "delete", "ID", "delete it, once it is stopped", REMOTE,
 	NULL, ctl_connectors_delete},
 
-    {"help", NULL, "[COMMAND]...", "describe a command and its options", 0,
-	ctl_help, NULL},
+    {"reset", NULL, "", "empty a temporary store", REMOTE, NULL, ctl_reset},
+    {"help", NULL, "[COMMAND]...",
+	"describe one; \"help all\" lists everything", 0, ctl_help, NULL},
     {"complete", NULL, "[TEXT]...", NULL, 0, ctl_complete, NULL},
 
     {"status", NULL, "", "print role, sizes and all that is wrong",
@@ -186,7 +187,6 @@ const struct ctl_command ctl_syntax_commands[] = {
 	EITHER | TAKES_PURGE, ctl_purge, ctl_purge_remote},
     {"purge-status", NULL, "", "show which nodes have purged", EITHER,
 	ctl_purge_status, ctl_purge_status_remote},
-    {"reset", NULL, "", "empty a temporary store", REMOTE, NULL, ctl_reset},
     {"backup", NULL, "[DIR]", "back up the running store", EITHER | TAKES_FULL,
 	ctl_backup, ctl_backup_remote},
     {"backup", "create", "[DIR]", "the same", EITHER | TAKES_FULL, ctl_backup,

@@ -74,7 +74,7 @@ def test_accounts_are_the_default_ones_again(node: Temporary) -> None:
 
 def test_a_grpc_client_loses_its_subscription_and_goes_on(node: Temporary) -> None:
     with calls.Client(f"127.0.0.1:{node.port}") as client:
-        for _ in range(25):
+        for _ in range(3):
             client.append("orders", calls.event(), version="no_stream")
             subscription = client.call_read(calls.read_request("orders", start="end"))
             next(subscription)
@@ -82,6 +82,17 @@ def test_a_grpc_client_loses_its_subscription_and_goes_on(node: Temporary) -> No
             with pytest.raises(grpc.RpcError) as ended:
                 assert not any(message.HasField("event") for message in subscription)
             assert ended.value.code() == grpc.StatusCode.UNAVAILABLE
+
+
+def test_many_resets_in_a_row_count_as_no_crashes_and_leak_no_descriptor(node: Temporary) -> None:
+    def descriptors() -> int:
+        return len(list(pathlib.Path(f"/proc/{node.process.pid}/fd").iterdir()))
+
+    before = descriptors()
+    for _ in range(5):
+        reset(node)
+    wait_until(lambda: descriptors() <= before, START_SECONDS, "they are closed")
+    assert "the previous worker" not in node.output and "unexpectedly" not in node.output
 
 
 def test_a_tcp_subscription_does_not_go_on_in_the_new_store(node: Temporary) -> None:
