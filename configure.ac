@@ -37,7 +37,8 @@ AC_DEFUN([RILL_WANT_PROGRAM], [
         [$PATH$PATH_SEPARATOR/usr/local/sbin$PATH_SEPARATOR/usr/sbin$PATH_SEPARATOR/sbin])
     AS_IF([test -z "$$1"], [RILL_WANT([$3])])])
 
-# The libraries.  A version is the oldest with what its comment names.
+# The libraries.  A version is the oldest with what its comment names.  Debian 11 has
+# nearly these, and serves to try them.
 
 dnl closefrom()
 AC_CHECK_FUNC([closefrom], [], [RILL_NEED([glibc 2.34 or later], [libc6-dev])])
@@ -52,8 +53,8 @@ dnl json_object_update_new()
 RILL_LIBRARY([JANSSON], [jansson], [libjansson-dev], [2.13])
 PKG_CHECK_EXISTS([jansson >= 2.14], [],
     [JANSSON_CFLAGS="$JANSSON_CFLAGS -include lib/json/sized_keys.h"])
-dnl curl_multi_poll()
-RILL_LIBRARY([LIBCURL], [libcurl], [libcurl4-openssl-dev], [7.66])
+dnl 7.66 has the calls, but gRPC through an older one than this was not tried.
+RILL_LIBRARY([LIBCURL], [libcurl], [libcurl4-openssl-dev], [7.74])
 RILL_LIBRARY([NETTLE], [nettle], [nettle-dev])
 dnl Limits for floods of PING and SETTINGS.
 RILL_LIBRARY([NGHTTP2], [libnghttp2], [libnghttp2-dev], [1.41])
@@ -67,8 +68,8 @@ AC_PATH_PROG([PROTOC_C], [protoc-c])
 AS_IF([test -z "$PROTOC_C"],
     [RILL_NEED([the program protoc-c], [protobuf-c-compiler])])
 RILL_LIBRARY([UUID], [uuid], [uuid-dev])
-dnl uv_stream_get_write_queue_size()
-RILL_LIBRARY([UV], [libuv], [libuv1-dev], [1.19])
+dnl 1.19 has the calls, but streams end differently in each, and no older one was tried.
+RILL_LIBRARY([UV], [libuv], [libuv1-dev], [1.40])
 RILL_LIBRARY([XML], [libxml-2.0], [libxml2-dev], [2.9])
 RILL_LIBRARY([YAML], [yaml-0.1], [libyaml-dev])
 dnl ZSTD_compress2()
@@ -216,11 +217,11 @@ AC_PATH_PROG([GCC_ANALYZER], [gcc])
 
 # The first python3 of PATH may well be one without pytest.
 AC_ARG_VAR([PYTHON], [a Python 3 that has pytest, for the tests])
-AC_MSG_CHECKING([for a python3 that has pytest])
+AC_MSG_CHECKING([for a python3 that has pytest 7 or later])
 rill_python=
 for rill_try in "$PYTHON" /usr/bin/python3 python3; do
     AS_IF([test -z "$rill_python" && test -n "$rill_try" &&
-        "$rill_try" -c 'import sys, pytest; sys.exit(sys.version_info < (3, 9))' >/dev/null 2>&1],
+        "$rill_try" -c 'import sys, pytest; pytest.Config; sys.exit(sys.version_info < (3, 9))' >/dev/null 2>&1],
         [rill_python=`command -v "$rill_try"`])
 done
 PYTHON=$rill_python

@@ -74,7 +74,8 @@ on_written(void *owner)
 {
 	struct detector *d = owner;
 
-	transport_shutdown(&d->end, (uv_stream_t *)d->tcp, NULL);
+	transport_shutdown(
+	    &d->end, (uv_stream_t *)d->tcp, transport_ignore_shutdown);
 }
 
 static const struct output_events output_events = {

@@ -286,8 +286,15 @@ int
 transport_shutdown(
     uv_shutdown_t *request, uv_stream_t *stream, uv_shutdown_cb on_done)
 {
+	assert(on_done != NULL);
 	transport_notify_close(stream);
 	return uv_shutdown(request, stream, on_done);
+}
+
+void
+transport_ignore_shutdown(uv_shutdown_t *request, int status)
+{
+	(void)request, (void)status;
 }
 
 void

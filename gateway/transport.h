@@ -41,6 +41,12 @@ void transport_notify_close(uv_stream_t *);
 int transport_shutdown(uv_shutdown_t *, uv_stream_t *, uv_shutdown_cb);
 
 /*
+ * A uv_shutdown_cb that does nothing.  libuv before 1.44.2 calls even a NULL
+ * one if the stream is closed first.
+ */
+void transport_ignore_shutdown(uv_shutdown_t *, int status);
+
+/*
  * Begin the server's side of a handshake on a socket that is being read, with
  * the bytes that have come.  Takes over the SSL, and calls the read callback.
  */

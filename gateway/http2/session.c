@@ -279,7 +279,8 @@ static void
 end_session(struct session *s)
 {
 	s->has_ended = true;
-	if (transport_shutdown(&s->end, (uv_stream_t *)s->tcp, NULL) != 0)
+	if (transport_shutdown(
+		&s->end, (uv_stream_t *)s->tcp, transport_ignore_shutdown) != 0)
 		close_session(s);
 }
 

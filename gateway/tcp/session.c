@@ -266,7 +266,8 @@ static void
 shut_connection(struct tcp_session *s)
 {
 	s->is_shut = true;
-	if (transport_shutdown(&s->end, (uv_stream_t *)s->tcp, NULL) != 0 ||
+	if (transport_shutdown(&s->end, (uv_stream_t *)s->tcp,
+		transport_ignore_shutdown) != 0 ||
 	    s->has_eof)
 		close_session(s);
 }

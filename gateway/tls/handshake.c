@@ -74,7 +74,7 @@ fail_handshake(struct handshake *h, const char *cause)
 	h->gateway->metrics.tls.failed++;
 	log_client(h, "handshake failed", cause);
 	h->is_refused = true;
-	if (uv_shutdown(&h->end, h->stream, NULL) != 0)
+	if (uv_shutdown(&h->end, h->stream, transport_ignore_shutdown) != 0)
 		close_handshake(h);
 }
 
