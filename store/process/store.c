@@ -437,13 +437,30 @@ abandon(struct store *st)
 	env_abandon(&st->env);
 }
 
+/*
+ * The resident thread takes nudges only while it waits.  On 9p and FUSE they
+ * would also interrupt its writes, and it would seem to have died inside.
+ */
+static void
+take_nudges(bool takes)
+{
+	sigset_t nudge;
+
+	sigemptyset(&nudge);
+	sigaddset(&nudge, SIGUSR2);
+	pthread_sigmask(takes ? SIG_UNBLOCK : SIG_BLOCK, &nudge, NULL);
+}
+
 /* Be inside until the agent dismisses us or the process stops. */
 static void
 stay_inside(struct store *st)
 {
 	open_gate(st);
-	while (may_stay(st))
+	while (may_stay(st)) {
+		take_nudges(true);
 		custody_await_dismissal(st->custody);
+		take_nudges(false);
+	}
 	shut_gate(st);
 	custody_rest(st->custody);
 	if (is_dismissed(st) && !may_close(st))
@@ -459,12 +476,8 @@ reside(void *arg)
 	struct store *st = arg;
 	enum err e, last = ERR_OK;
 	int64_t tries = 0;
-	sigset_t nudge;
 
-	/* The thread that opened the store may have blocked the signal. */
-	sigemptyset(&nudge);
-	sigaddset(&nudge, SIGUSR2);
-	pthread_sigmask(SIG_UNBLOCK, &nudge, NULL);
+	take_nudges(false);
 	while (!atomic_load(&st->stopping)) {
 		if ((e = go_inside(st)) == ERR_OK) {
 			log_info("store", "open: %s", st->options.conf->data);
@@ -472,9 +485,11 @@ reside(void *arg)
 		} else {
 			if (e != last)
 				log_info("store", "waiting: %s", err_text(e));
+			take_nudges(true);
 			clock_sleep_ms(e != ERR_UNAVAILABLE   ? RETRY_FAILED_MS
 				       : tries++ < SOON_TRIES ? RETRY_SOON_MS
 							      : RETRY_MS);
+			take_nudges(false);
 		}
 		last = e;
 	}

@@ -118,6 +118,15 @@ fdatasync(int fd)
 					      : (int)syscall(SYS_fdatasync, fd);
 }
 
+/* A server takes its time, and a signal ends the wait for it. */
+ssize_t
+pwrite(int fd, const void *bytes, size_t n, off_t at)
+{
+	if (file_lacks("patience", fd) && usleep(20000) != 0)
+		return -1;
+	return pwrite64(fd, bytes, n, at);
+}
+
 int
 flock(int fd, int how)
 {

@@ -144,6 +144,14 @@ def test_rillctl_says_why_it_cannot_reach_the_sockets(on_volume: Callable) -> No
     assert node.append("order-1", {}).status == 201
 
 
+def test_rillctl_leaves_the_store_cleanly_where_signals_interrupt_writes(on_volume: Callable) -> None:
+    node = on_volume()
+    node.start()
+    node.lacks = "patience"
+    done = run(*node.preload(), BUILD / "store/rillctl", "--config", node.config, "verify")
+    assert done.returncode == 0 and "Interrupted" not in done.stdout, done.stdout
+
+
 def test_the_agent_alone_uses_systemds_runtime_folder(on_volume: Callable) -> None:
     node = on_volume("sockets")
     with tempfile.TemporaryDirectory(dir="/tmp") as runtime, subprocess.Popen(
