@@ -37,7 +37,7 @@ base=$(realpath "$folder/base")
 run=$(mktemp -d "$folder/run.XXXXXX")
 daemon=
 trap '[[ -z $daemon ]] || kill "$daemon" 2>/dev/null || true; rm -rf "$run"' EXIT
-mkdir "$run"/{share,9p,virtiofs}
+mkdir "$run"/{share,9p,9p-mapped,virtiofs}
 make_disk "$run/image" 1G "$image"
 cp "$here"/{machine,file_systems_guest}.sh "$run/share"
 echo "$*" >"$run/share/kinds"
@@ -59,9 +59,11 @@ qemu-system-x86_64 -nodefaults -display none -no-reboot -nic none -cpu Nehalem -
     -drive "file=$base/disk,format=raw,if=virtio,snapshot=on" \
     -drive "file=$run/image,format=raw,if=virtio" \
     -virtfs "local,path=$run/share,mount_tag=share,security_model=none" \
-    -virtfs "local,path=$run/9p,mount_tag=volume,security_model=mapped-xattr" \
+    -virtfs "local,path=$run/9p,mount_tag=plain,security_model=none" \
+    -virtfs "local,path=$run/9p-mapped,mount_tag=mapped,security_model=mapped-xattr" \
     -kernel "$base"/root/boot/vmlinuz-* -initrd "$base"/root/boot/initrd.img-* \
     -append "root=/dev/vda rw console=ttyS0 quiet panic=-1 mitigations=off \
+systemd.condition_needs_update=0 systemd.condition_first_boot=0 \
 systemd.run=\"/bin/sh -c '$guest'\" systemd.run_success_action=poweroff-force \
 systemd.run_failure_action=poweroff-force" </dev/null
 [[ -e $run/share/passed ]]

@@ -6,7 +6,8 @@ set -uo pipefail
 share=$(dirname "$0")
 # shellcheck source=tests/package/machine.sh
 . "$share/machine.sh"
-all_kinds='9p nfs nfs-nolock nfs3-nolock 9p-uncached virtiofs ext4 xfs btrfs tmpfs overlay cifs cifs-nobrl vfat'
+all_kinds='9p nfs nfs-nolock 9p-uncached virtiofs cifs vfat xfs btrfs ext4 tmpfs overlay
+    9p-mapped nfs3-nolock cifs-nobrl'
 events=20
 patience=300 # seconds; the processor is emulated
 
@@ -28,8 +29,9 @@ mount_volume() { # FOLDER
     local nfs=(mount -t nfs "127.0.0.1:/$kind" "$1" -o) smb=(mount -t cifs "//127.0.0.1/data/$kind" "$1" -o)
     mkdir -p "$1"
     case $kind in
-    9p) mount -t 9p -o cache=mmap,msize=512000 volume "$1" ;;
-    9p-uncached) mount -t 9p -o cache=none volume "$1" ;;
+    9p) mount -t 9p -o cache=mmap,msize=512000 plain "$1" ;;
+    9p-mapped) mount -t 9p -o cache=mmap,msize=512000 mapped "$1" ;;
+    9p-uncached) mount -t 9p -o cache=none plain "$1" ;;
     virtiofs) mount -t virtiofs virtiofs "$1" ;;
     nfs) serve_nfs && "${nfs[@]}" vers=4.1,nosharecache ;;
     nfs-nolock) serve_nfs && "${nfs[@]}" vers=4.1,nosharecache,nolock ;;
@@ -58,12 +60,15 @@ contain() { # VOLUME OPTION... -- ARGUMENT...
 }
 
 start_node() { # NAME VOLUME PORT
-    contain "$2" --name "$1" --replace --detach --entrypoint "$(<"$share/entrypoint")" -- \
-        --insecure --port "$3" --tcp off >/dev/null
+    local spared=(--no-projector) # Node.js starts slowly here
+    [[ $kind != 9p ]] || spared=()
+    contain "$2" --name "$1" --replace --detach --pidfile "/run/$1.pid" \
+        --entrypoint "$(<"$share/entrypoint")" -- \
+        --insecure --port "$3" --tcp off "${spared[@]}" >/dev/null
 }
 
 has_ended() { # NAME
-    [[ $(podman inspect --format '{{.State.Running}}' "$1") == false ]]
+    [[ ! -e /proc/$(<"/run/$1.pid") ]]
 }
 
 serves() { # PORT
@@ -139,7 +144,7 @@ try_kind() {
         claim "a second machine is refused" refuses_second_machine || return
         restarted=/srv/second
     fi
-    podman kill node >/dev/null && podman wait node >/dev/null && start_node node "$restarted" 2113 &&
+    podman kill node >/dev/null && within "$patience" has_ended node && start_node node "$restarted" 2113 &&
         claim "it starts after a kill, in $restarted" await_node node 2113 &&
         claim "it has all events" has_all_events &&
         claim "it verifies while it runs" podman exec node rillctl verify &&
@@ -161,6 +166,7 @@ for kind in ${kinds:-$all_kinds}; do
         podman logs --tail 25 node
     }
     podman rm --all --force --time 0 >/dev/null
+    echo "$SECONDS s"
     umount /srv/volume /srv/second 2>/dev/null
 done
 if [[ -z $failed ]]; then
