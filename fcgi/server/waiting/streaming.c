@@ -69,7 +69,7 @@ send_backlog(struct request *r)
 	size_t n = 0;
 
 	if (p->is_broken || buf_failed(&p->backlog) ||
-	    !records_write(&r->fcgx, rest, &n))
+	    (rest.n > 0 && !records_write(&r->fcgx, rest, &n)))
 		p->is_broken = true;
 	p->sent += n;
 	if (p->is_broken || n == rest.n)
