@@ -57,7 +57,7 @@ in_root() { # COMMAND of a shell
     unshare --mount --pid --fork --kill-child bash -c '
         mount --bind "$2" "$1$2" && mount -t proc proc "$1/proc" &&
             mount --rbind /dev "$1/dev" && mount -t tmpfs tmpfs "$1/dev/shm" &&
-            nice chroot "$1" env -i -C "$2" LC_ALL=C CCACHE_DIR="$2/.ccache" \
+            chroot "$1" env -i -C "$2" LC_ALL=C CCACHE_DIR="$2/.ccache" \
                 PATH=/usr/lib/ccache:/usr/sbin:/usr/bin sh -c "$3"
         exit' root "$machine/root" "$tree" "$1"
 }
@@ -90,7 +90,7 @@ emulated() { # COMMAND...
         machine_fail "this machine makes no user namespace"
     cat /proc/self/uid_map >"/proc/$holder/uid_map"
     cat /proc/self/gid_map >"/proc/$holder/gid_map"
-    nice nsenter --user --target "$holder" \
+    nsenter --user --target "$holder" \
         unshare --mount --net --pid --fork --kill-child --mount-proc bash -ec "
             $(declare -p machine tree && declare -f machine_fail start_emulation in_root)"'
             start_emulation
