@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -46,7 +47,7 @@ struct lease {
 static bool
 name_machine(char machine[MACHINE_BYTES + 1], const char *dir)
 {
-	char boot[40] = "";
+	char boot[37] = "";
 	struct mount m;
 	FILE *file;
 
@@ -54,7 +55,7 @@ name_machine(char machine[MACHINE_BYTES + 1], const char *dir)
 	    (file = fopen("/proc/sys/kernel/random/boot_id", "re")) != NULL) {
 		if (fscanf(file, "%36s", boot) == 1)
 			snprintf(machine, MACHINE_BYTES + 1, "%-36s/%-26.*s",
-			    boot, (int)m.device.n, m.device.p);
+			    boot, (int)MIN(m.device.n, 26), m.device.p);
 		fclose(file);
 	}
 	mount_fini(&m);
