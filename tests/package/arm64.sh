@@ -24,7 +24,7 @@ folder=$(realpath -m "${1:?in which folder?}")
 build=$(realpath "${2:?where is the build for amd64?}")
 source_folder=$(realpath "$(dirname "$0")/../..")
 tree=$folder/rill # at the same path in the root, since a build knows its place
-patience=600      # seconds for one program of unit tests
+patience=300      # seconds for one program of unit tests under qemu-user
 steps=("${@:3}")
 ((${#steps[@]})) || steps=(build unit nodes released archive)
 
@@ -114,8 +114,8 @@ step_build() {
     [[ -e $tree/Makefile ]] || logged configure in_root "./autogen.sh &&
         ./configure --build=x86_64-linux-gnu --host=aarch64-linux-gnu \
             --enable-werror --with-raft CFLAGS=-O1"
-    logged build in_root "make -j$(nproc) all &&
-        make -j$(nproc) unit-programs tests/fault/fault.so"
+    logged build in_root "make -k -j$(nproc) all &&
+        make -k -j$(nproc) unit-programs tests/fault/fault.so"
 }
 
 list_unit_tests() {
@@ -133,7 +133,7 @@ ulimit -n 16384
 export CMOCKA_MESSAGE_OUTPUT=TAP RILL_SEED=1
 for program in $(cat /programs); do
     echo "== $program"
-    /$program && echo "PASS: $program" || echo "FAIL: $program"
+    timeout 3600 /$program && echo "PASS: $program" || echo "FAIL: $program"
 done
 poweroff -f'
 
@@ -164,7 +164,7 @@ run_in_vm() { # PROGRAM...
 
 step_unit() {
     local failed status=0
-    emulated in_root "make check-TESTS check_PROGRAMS= CHECK_JOBS=$(nproc) \
+    emulated in_root "make check-TESTS check_PROGRAMS= \
         LOG_COMPILER='timeout -s KILL $patience' TESTS='$(list_unit_tests)'" >"$folder/unit.log" 2>&1 || status=$?
     grep '^# [A-Z]*: \|^FAIL: ' "$folder/unit.log" || machine_fail "see $folder/unit.log"
     ((status != 0)) || return 0
