@@ -3,7 +3,7 @@
 # docs/archive.md: from a home folder, again as an upgrade, and removes it.  As root;
 # nothing outside FOLDER changes.
 #
-# usage: bundle_service.sh ARCHIVE FOLDER [RELEASE]
+# usage: bundle_service.sh ARCHIVE FOLDER [RELEASE, bookworm or later]
 set -euo pipefail
 
 # shellcheck source=tests/package/machine.sh
@@ -54,7 +54,7 @@ try_installing() {
     claim "the node takes an event at once" inside curl -sfL -H 'ES-EventType: tried' \
         -H 'Content-Type: application/json' -d '{}' http://127.0.0.1:2113/streams/first
     claim "rillctl finds the node" type_as_root '/usr/local/bin/rillctl status --check'
-    claim "and its store" inside /usr/local/bin/rillctl verify
+    claim "and its store" type_as_root '/usr/local/bin/rillctl verify'
     claim "only root can change the programs" \
         test -z "$(inside find /opt/rill ! -type l '(' ! -user root -o -perm /022 ')')"
     claim "what the user has added is not copied" not inside test -e /opt/rill/var
@@ -74,7 +74,7 @@ try_upgrading() {
     claim "the event is there" has_event
     claim "and the administrator's setting" inside grep -q '"threads": 8' /etc/rill/rill.json
     claim "a file of the former version is gone" not inside test -e /opt/rill/lib/rill/former.so
-    claim "the installed copy can do that too" inside /usr/local/sbin/rill-setup install
+    claim "the installed copy can do that too" type_as_root '/usr/local/sbin/rill-setup install'
     claim "nothing has failed" nothing_failed
 }
 
