@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +16,7 @@
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
 #include "lib/slice.h"
+#include "store/bdb/env_tables.h"
 #include "store/bdb/regions.h"
 #include "store/bdb/undo_log.h"
 
@@ -329,11 +331,12 @@ regions_borrow(const int *fds, size_t n)
 
 /*
  * What the regions take in addition to the cache's pages, with the limits of
- * env.c: a fixed size, and one part in so many of the cache for the
- * latches of its pages.
+ * env.c: a fixed size, and the latches: five for every four pages, and others.
+ * A latch is larger on arm64 than on amd64.
  */
-#define REGION_BYTES (((uint64_t)82 << 20) + UNDO_LOG_BYTES)
-#define LATCHES_PART 24
+#define REGION_BYTES  (((uint64_t)73 << 20) + (512 << 10) + UNDO_LOG_BYTES)
+#define LATCH_BYTES   (96 + sizeof(pthread_mutex_t))
+#define OTHER_LATCHES 68192
 
 /* The library makes a cache below this larger by a quarter. */
 #define SMALL_CACHE ((uint64_t)500 << 20)
@@ -435,9 +438,10 @@ regions_held(const char *dir)
 uint64_t
 regions_bytes(size_t cache_bytes)
 {
-	uint64_t n = cache_bytes;
+	const uint64_t n = cache_bytes, pages = n / ENV_PAGE_BYTES;
+	const uint64_t latches = pages + pages / 4 + OTHER_LATCHES;
 
-	return REGION_BYTES + n / LATCHES_PART + n +
+	return REGION_BYTES + latches * LATCH_BYTES + n +
 	       (n < SMALL_CACHE ? n / 4 : 0);
 }
 
