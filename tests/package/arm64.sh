@@ -6,9 +6,9 @@
 # usage: arm64.sh FOLDER BUILD [STEP]...
 #
 #   build     with -Werror, and while no arm64 program can run
-#   unit      the unit tests, or those that UNIT_TESTS names.  A program that fails runs
-#             again in a virtual machine, and that counts: qemu-user ignores limits on
-#             memory, for example
+#   unit      the unit tests, or those that UNIT_TESTS names.  qemu-user ignores limits on
+#             memory, and may hang after a fork.  So a program that fails or skips a test
+#             runs again in a virtual machine, and that result counts
 #   vm        (only if named) the unit tests in that machine, whose pages have 16 KiB
 #   nodes     test_arm64.py: the README's session, and what moves between the two kinds
 #   released  the stores of earlier releases, if ../shared has them
@@ -24,7 +24,7 @@ folder=$(realpath -m "${1:?in which folder?}")
 build=$(realpath "${2:?where is the build for amd64?}")
 source_folder=$(realpath "$(dirname "$0")/../..")
 tree=$folder/rill # at the same path in the root, since a build knows its place
-patience=300      # seconds for one program of unit tests under qemu-user
+patience=900      # seconds for one program of unit tests under qemu-user
 steps=("${@:3}")
 ((${#steps[@]})) || steps=(build unit nodes released archive)
 
@@ -153,23 +153,21 @@ run_in_vm() { # PROGRAM...
     logged vm in_root "cd /vm && find . | cpio --quiet -o -H newc >/vm.cpio &&
         qemu-system-aarch64 -M virt -cpu neoverse-n1 -smp 2 -m 4G -nic none -nographic -no-reboot \
             -kernel /boot/arm64 -initrd /vm.cpio -append 'quiet panic=-1' </dev/null"
-    echo "in the virtual machine: $(grep -c '^ok ' "$folder/vm.log") tests passed," \
-        "$(grep -c '^not ok [0-9]' "$folder/vm.log") failed"
+    echo "in the virtual machine:"
+    grep '^PASS: \|^FAIL: \|^not ok [0-9]\|# SKIP' "$folder/vm.log" || true
     (($(grep -c '^PASS: ' "$folder/vm.log") == $#)) || {
-        grep -A 3 '^not ok\|^FAIL: ' "$folder/vm.log" >&2
         echo "not all programs have passed: see $folder/vm.log" >&2
         return 1
     }
 }
 
 step_unit() {
-    local failed status=0
-    emulated in_root "make check-TESTS check_PROGRAMS= \
-        LOG_COMPILER='timeout -s KILL $patience' TESTS='$(list_unit_tests)'" >"$folder/unit.log" 2>&1 || status=$?
-    grep '^# [A-Z]*: \|^FAIL: ' "$folder/unit.log" || machine_fail "see $folder/unit.log"
-    ((status != 0)) || return 0
-    mapfile -t failed < <(awk '/^(FAIL|ERROR): / { print $2 }' "$folder/unit.log" | sort -u)
-    run_in_vm "${failed[@]}"
+    local again
+    emulated in_root "make check-TESTS check_PROGRAMS= TESTS='$(list_unit_tests)' \
+        LOG_COMPILER='timeout -s KILL $patience'" >"$folder/unit.log" 2>&1 || true
+    grep '^# TOTAL: ' -A 6 "$folder/unit.log" || machine_fail "see $folder/unit.log"
+    mapfile -t again < <(awk '/^(FAIL|ERROR|SKIP): / { print $2 }' "$folder/unit.log" | sort -u)
+    ((${#again[@]} == 0)) || run_in_vm "${again[@]}"
 }
 
 step_vm() {
