@@ -77,14 +77,19 @@ follow(const char *start, const char *target)
 	    (int)rest.n, rest.n > 0 ? rest.p : "");
 }
 
-/* A program that was copied without its tree uses the installed one. */
+/*
+ * A program that was copied without its tree uses the installed one.  So does
+ * a tree whose files are all linked into place, as by GNU Stow.
+ */
 static bool
-is_in_tree(const char *folder)
+is_in_moved_tree(const char *folder)
 {
-	char *private_programs = follow(folder, RILL_LIBEXECDIR);
-	const bool is = access(private_programs, F_OK) == 0;
+	const char *installed = RILL_LIBEXECDIR "/rill.fcgi";
+	char *worker = follow(folder, installed);
+	const bool is =
+	    access(worker, F_OK) == 0 && !files_share_inode(worker, installed);
 
-	free(private_programs);
+	free(worker);
 	return is;
 }
 
@@ -96,7 +101,7 @@ locate_tree(void)
 	if (!files_share_inode(folder, own->installed)) {
 		if (strcmp(strrchr(folder, '/') + 1, own->built) == 0)
 			snprintf(build_folder, PATH_MAX, "%s", dirname(folder));
-		else if (is_in_tree(folder))
+		else if (is_in_moved_tree(folder))
 			snprintf(moved_to, PATH_MAX, "%s", folder);
 	}
 	free(copy);

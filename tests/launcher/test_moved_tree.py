@@ -17,6 +17,7 @@ import pytest
 from connectors import Connector, Receiver
 from node import BUILD, START_SECONDS, Node, children, program_of, wait_until
 from projections import await_state, make
+from skips import machine_cannot, require_user_namespaces
 
 NAMELESS = 54321
 AS_USER = [shutil.which("setpriv"), f"--reuid={NAMELESS}", f"--regid={NAMELESS}", "--clear-groups",
@@ -110,3 +111,20 @@ def test_the_projector_is_linked_within_the_tree(node: MovedNode) -> None:
 def test_a_running_node_of_0_5_finds_its_scripts(node: MovedNode) -> None:
     assert node.shell(f"{shlex.quote(str(node.program('tied.sh')))} $$ /bin/echo hello; :").stdout == "hello\n"
     assert node.program("worker.sh").samefile(node.program("rill-tether"))
+
+
+@pytest.mark.parametrize("linked", [["bin"], ["bin", "libexec"]], ids=["only the commands", "as by GNU Stow"])
+def test_only_a_tree_that_is_linked_into_place_keeps_its_settings(node: MovedNode, tmp_path: pathlib.Path,
+                                                                  linked: list[str]) -> None:
+    require_user_namespaces()
+    top = node.program("rillctl").parents[1]
+    prefix = "/" / top.relative_to(node.tree)
+    if prefix == pathlib.Path("/usr") or not prefix.is_dir():
+        machine_cannot(f"mount over {prefix}")
+    for folder in linked:
+        shutil.copytree(top / folder, tmp_path / folder, copy_function=os.symlink)
+    done = subprocess.run(["unshare", "-rmn", "sh", "-c", 'mount --bind "$0" "$1" && exec "$1/bin/rillctl" status',
+                           tmp_path, prefix], env={"PATH": os.environ["PATH"]}, text=True, capture_output=True,
+                          timeout=START_SECONDS, check=False)
+    configured, = ["/" / path.relative_to(node.tree) for path in node.tree.rglob("rill/rill.json")]
+    assert f"({configured if 'libexec' in linked else '/etc/rill/rill.json'} " in done.stderr
