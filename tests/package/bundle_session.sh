@@ -72,6 +72,7 @@ unpack() {
     there tar -xJf rill.tar.xz
     there chmod -R a-w "$tree"
     claim "the archive has no links" test -z "$(find "$root$tree" -type l)"
+    claim "it says where the source is" grep -q 'Berkeley DB' "$root$tree/share/doc/rill/licenses/SOURCES"
     claim "it has glibc's licence" grep -q LGPL-2.1 "$root$tree/share/doc/rill/licenses/libc6/copyright"
     claim "and libraft's version" grep -q '^libraft' "$root$tree/share/doc/rill/packages.tsv"
 }
