@@ -1,6 +1,6 @@
 /*
- * data_folder - the names of the files in a data folder.  docs/store.md says
- * what each contains.  Released versions know them, so none may change.
+ * data_folder - the names of the files in a data folder.  Released versions
+ * know them, so none may change.  docs/reference/files.md says what each holds.
  */
 #ifndef LIB_FILES_DATA_FOLDER_H
 #define LIB_FILES_DATA_FOLDER_H
