@@ -5,6 +5,7 @@
  *
  *     const store = await startStore();
  *     beforeEach(() => store.reset());
+ *     after(() => store.stop());
  *
  * This is a CommonJS module, because both `import` and Jest's `require` can load that.
  */
@@ -22,10 +23,13 @@ const { clearTimeout, setTimeout } = require("node:timers");
 
 const BUNDLED = path.join(__dirname, "../../server/bin/rill");
 const READY_FD = 3;
-const OPTIONS = ["--temporary", "--port", "0", "--insecure", "--tcp", "off",
+// On loopback, --insecure alone would leave HTTP under access control.
+const OPTIONS = ["--temporary", "--port", "0", "--insecure", "--set", "sign_in=off", "--tcp", "off",
   "--ready-fd", `${READY_FD}`, "--parent", `${process.pid}`];
-// These are meant for the application, or for a real server. rill would take them as settings.
-const NOT_INHERITED = /^(KURRENTDB|EVENTSTORE)[_:]/i;
+// These are meant for the application, or for a real server. rill would take KurrentDB's as
+// settings, and the projector would run with the tests' loaders, debugger and coverage. It may
+// need the certificates, though, to reach a node with TLS.
+const NOT_INHERITED = /^((KURRENTDB|EVENTSTORE)[_:]|NODE_(?!EXTRA_CA_CERTS$))/i;
 
 /**
  * @typedef {object} TemporaryStore The message of each error ends with the node's log.
@@ -35,7 +39,8 @@ const NOT_INHERITED = /^(KURRENTDB|EVENTSTORE)[_:]/i;
  * @property {string} data The store's folder.
  * @property {number} pid
  * @property {() => Promise<void>} reset Makes the store as new. It keeps its address, so clients
- *   can be used again.
+ *   can be used again. Close subscriptions first: one that reconnects resumes at its old position,
+ *   and skips events.
  * @property {() => string} log What the node has logged since its start, or since the last reset
  *   began.
  * @property {() => Promise<void>} stop Stops the store, which removes its files. A second call does
@@ -46,8 +51,9 @@ const NOT_INHERITED = /^(KURRENTDB|EVENTSTORE)[_:]/i;
  * Starts an empty store on a free port, and resolves once it takes appends.
  *
  * The store does not keep this process alive. It and its files go with stop(), or with this
- * process, however that ends. The program is $RILL_PROGRAM, or else the one in this package, or
- * else `rill` on the PATH.
+ * process, however that ends. Call stop() if the runner uses one process for many test files, as
+ * Jest does. The program is $RILL_PROGRAM, or else the one in this package, or else `rill` on the
+ * PATH.
  *
  * @param {object} [settings]
  * @param {string[]} [settings.options] Further arguments of rill, such as ["--tcp", "0"].
@@ -116,6 +122,7 @@ class Node {
     this.#program = program;
     this.#timeout = timeout;
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name)));
+    env.NODE_V8_COVERAGE = undefined; // If it is merely absent, spawn() puts it back.
     // Detached, so that it outlives a kill of the runner's process group, and removes its files.
     this.#child = spawn(program, [...OPTIONS, ...options],
       { env, detached: true, stdio: ["ignore", this.log.fd, this.log.fd, "pipe"] });

@@ -22,7 +22,8 @@ export type TemporaryStore = {
     pid: number;
     /**
      * Makes the store as new. It keeps its address, so clients
-     * can be used again.
+     * can be used again. Close subscriptions first: one that reconnects resumes at its old position,
+     * and skips events.
      */
     reset: () => Promise<void>;
     /**
@@ -44,7 +45,8 @@ export type TemporaryStore = {
  * @property {string} data The store's folder.
  * @property {number} pid
  * @property {() => Promise<void>} reset Makes the store as new. It keeps its address, so clients
- *   can be used again.
+ *   can be used again. Close subscriptions first: one that reconnects resumes at its old position,
+ *   and skips events.
  * @property {() => string} log What the node has logged since its start, or since the last reset
  *   began.
  * @property {() => Promise<void>} stop Stops the store, which removes its files. A second call does
@@ -54,8 +56,9 @@ export type TemporaryStore = {
  * Starts an empty store on a free port, and resolves once it takes appends.
  *
  * The store does not keep this process alive. It and its files go with stop(), or with this
- * process, however that ends. The program is $RILL_PROGRAM, or else the one in this package, or
- * else `rill` on the PATH.
+ * process, however that ends. Call stop() if the runner uses one process for many test files, as
+ * Jest does. The program is $RILL_PROGRAM, or else the one in this package, or else `rill` on the
+ * PATH.
  *
  * @param {object} [settings]
  * @param {string[]} [settings.options] Further arguments of rill, such as ["--tcp", "0"].

@@ -29,9 +29,12 @@ from typing import Any
 from urllib.parse import urlsplit
 
 _BUNDLED = pathlib.Path(__file__).parent.parent / "rill_server/bin/rill"
-_OPTIONS = ["--temporary", "--port", "0", "--insecure", "--tcp", "off"]
-# These are meant for the application, or for a real server. rill would take them as settings.
-_NOT_INHERITED = re.compile(r"(KURRENTDB|EVENTSTORE)[_:]", re.IGNORECASE)
+# On loopback, --insecure alone would leave HTTP under access control.
+_OPTIONS = ["--temporary", "--port", "0", "--insecure", "--set", "sign_in=off", "--tcp", "off"]
+# These are meant for the application, or for a real server. rill would take KurrentDB's as
+# settings, and the projector would run with the tests' loaders, debugger and coverage. It may
+# need the certificates, though, to reach a node with TLS.
+_NOT_INHERITED = re.compile(r"(KURRENTDB|EVENTSTORE)[_:]|NODE_(?!EXTRA_CA_CERTS$)", re.IGNORECASE)
 
 
 class StoreError(Exception):
@@ -84,7 +87,10 @@ class TemporaryStore:
         return f"<TemporaryStore {getattr(self, 'url', 'that has not started')}>"
 
     def reset(self) -> None:
-        """Make the store as new. It keeps its address, so clients can be used again."""
+        """Make the store as new. It keeps its address, so clients can be used again.
+
+        Close subscriptions first: one that reconnects resumes at its old position, and skips events.
+        """
         # By now another test's store may have the port.
         if self._process.poll() is not None:
             raise self._error("cannot be reset, because it has stopped")

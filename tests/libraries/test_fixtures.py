@@ -4,6 +4,8 @@ from the wheel and the npm package."""
 import json
 import os
 import pathlib
+import re
+import shlex
 import signal
 import subprocess
 import sys
@@ -156,6 +158,40 @@ def test_rill_comes_from_the_path_and_ignores_the_applications_variables(project
                        EventStore__ClusterSize="3")
     assert done.returncode == 0, done.stderr
     await_end(json.loads(done.stdout))
+
+
+def test_the_projector_is_spared_the_variables_of_the_test_runner(project: Project, language: str) -> None:
+    recorder = project.folder / "recorder"
+    recorder.write_text("#!/bin/sh\nenv >environment\n")
+    recorder.chmod(0o755)
+    project.run(*project.script(language, BEGINNINGS[language]), RILL_PROGRAM=str(recorder),
+                NODE_OPTIONS="--no-warnings", NODE_V8_COVERAGE="coverage", NODE_TEST_CONTEXT="child",
+                NODE_EXTRA_CA_CERTS=os.devnull)
+    environment = (project.folder / "environment").read_text()
+    assert re.findall(r"^NODE_\w+", environment, re.MULTILINE) == ["NODE_EXTRA_CA_CERTS"]
+
+
+@pytest.mark.parametrize("options, status", [([], "200"), (["--set", "sign_in=optional"], "401")],
+                         ids=["default", "optional"])
+def test_http_needs_no_account_unless_the_options_say_so(project: Project, language: str, options: list[str],
+                                                         status: str) -> None:
+    done = project.run(*project.script(language, BEGINNINGS[language] + {
+        "python": "import http.client; web = http.client.HTTPConnection(store.url.removeprefix('http://'))\n"
+                  "web.request('GET', '/streams/%24all'); print(web.getresponse().status)",
+        "javascript": "console.log(`${(await fetch(`${store.url}/streams/%24all`)).status}`);"}[language]), *options)
+    assert done.stdout.split()[-1:] == [status], done.stderr
+
+
+def test_the_manuals_curl_command_resets_the_store(project: Project, program: Callable[[str], str]) -> None:
+    arguments = re.search(r"`curl (.*?)`", (SOURCE / "docs/testing.md").read_text())[1]
+    done = project.run(*project.script("python", """
+import subprocess, sys, rill, rill.testing
+with rill.testing.TemporaryStore() as store, rill.Client(store.url) as client:
+    client.append("basket-1", rill.NewEvent("filled"), expected_version=rill.NO_STREAM)
+    subprocess.run([word.replace("URL", store.url) for word in sys.argv[1:]], check=True)
+    client.append("basket-1", rill.NewEvent("filled"), expected_version=rill.NO_STREAM)
+"""), program("curl"), *shlex.split(arguments))
+    assert done.returncode == 0, done.stderr
 
 
 @pytest.mark.parametrize("variables, options, said", [

@@ -85,7 +85,6 @@ check_npm_package() (
     echo "the npm package works"
 )
 
-# The example for Node.js never stops its store.
 await_no_stores() {
     local deadline=$((SECONDS + 60))
     while compgen -G "$TMPDIR/rill*" >/dev/null; do
