@@ -13,6 +13,7 @@
 #include "cluster-agent/master_file.h"
 #include "lib/alloc.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/lease_guard.h"
 #include "lib/logging/log.h"
 
 /* 0 when there is no file, or none that can be right. */
@@ -56,6 +57,7 @@ master_file_write(const char *dir, enum role_kind role, const char *url)
 	enum err e = ERR_OK;
 
 	assert((role == ROLE_NONE) == (url[0] == '\0'));
+	lease_check();
 	if (write_file(draft, line) != 0 || rename(draft, path) != 0) {
 		log_error("master", "writing %s: %s", path, strerror(errno));
 		e = ERR_IO;

@@ -24,6 +24,7 @@
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/files/lease_guard.h"
 #include "lib/memory_limit.h"
 #include "lib/spawn.h"
 #include "lib/systemd.h"
@@ -154,6 +155,17 @@ describe_connector(struct child *c, const struct plan *p)
 		    "--url", plan_url(p, p->local, p->port), END);
 }
 
+/* In an orderly stop, lighttpd would remove the successor's sockets. */
+static void
+kill_children(void *supervisor)
+{
+	struct supervisor *s = supervisor;
+	const struct child *c;
+
+	for (c = s->children; c < s->children + CHILDREN; c++)
+		child_kill(c);
+}
+
 static void
 take_over_signals(struct supervisor *s)
 {
@@ -225,6 +237,7 @@ await_events(struct supervisor *s, int ms)
 		fds[i] = (struct pollfd){.fd = s->health[i], .events = POLLIN};
 	poll(fds, ARRAY_SIZE(fds),
 	    s->reset.step == RESET_IDLE ? ms : RESET_TICK_MS);
+	lease_check();
 	if (!s->is_stopping && parent_has_ended(&s->parent)) {
 		console_print("process %d has ended; stopping", s->parent.pid);
 		s->is_stopping = true;
@@ -347,6 +360,7 @@ start_programs(struct supervisor *s)
 	const struct plan *p = s->plan;
 	int i;
 
+	lease_check();
 	unlink(p->web_socket);
 	for (i = 0; i < p->workers; i++)
 		unlink(arena_printf("%s-%d", p->worker_socket, i));
@@ -496,8 +510,7 @@ kill_programs(struct supervisor *s)
 {
 	struct child *c;
 
-	for (c = s->children; c < s->children + CHILDREN; c++)
-		child_kill(c);
+	kill_children(s);
 	for (c = s->children; c < s->children + CHILDREN; c++)
 		await_exit(s, c);
 }
@@ -657,12 +670,14 @@ supervisor_run_node(const struct plan *p)
 	relay_logs(&s);
 	if (p->move.is_outdated)
 		return refuse_outdated_store(&s);
+	lease_guard_on_loss(kill_children, &s);
 	start_programs(&s);
 	if (p->move.has_kurrentdbs_data)
 		await_move(&s);
 	await_first_response(&s);
 	if (keeps_running(&s))
 		watch_programs(&s);
+	lease_confirm();
 	if (!s.is_stopping && (dead = find_dead(&s)) != NULL)
 		report_exit(&s, dead);
 	systemd_notify("STOPPING=1");
@@ -672,6 +687,7 @@ supervisor_run_node(const struct plan *p)
 	else
 		stop_programs(&s);
 	await_discarded(&s);
+	lease_guard_on_loss(NULL, NULL);
 	if (!s.has_failed)
 		console_print("stopped");
 	return s.has_failed ? EXIT_FAILURE : EXIT_SUCCESS;

@@ -18,6 +18,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
+#include "lib/files/lease_guard.h"
 #include "lib/logging/log.h"
 #include "store/bdb/env_log.h"
 
@@ -633,6 +634,7 @@ begin_segment(struct raft_log *l)
 	free(path);
 	if (error != 0)
 		return fail_log(l, error);
+	lease_check();
 	if ((fd = open_segment(l, first, O_RDWR | O_CREAT)) < 0)
 		return fail_log(l, errno);
 	switch_fd(l, fd);
@@ -659,6 +661,7 @@ raft_log_append(struct raft_log *l, const struct log_entry *entry)
 	log_record_encode(&r, b);
 	if (buf_failed(b))
 		return fail_log(l, ENOMEM);
+	lease_check();
 	if ((n = pwrite(l->fd, b->p, b->n, (off_t)r.offset)) != (ssize_t)b->n)
 		return fail_log(l, n < 0 ? errno : ENOSPC);
 	add_slot(l, last_segment(l), &r);

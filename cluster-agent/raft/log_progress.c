@@ -10,6 +10,7 @@
 #include "lib/be.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/files/lease_guard.h"
 
 #define AT_FLUSHED 4
 #define AT_COMMIT  12
@@ -55,6 +56,7 @@ log_progress_write(
 	be_put64(raw + AT_FLUSHED, progress.flushed);
 	be_put64(raw + AT_COMMIT, progress.commit);
 	be_put32(raw, sum_progress(raw));
+	lease_check();
 	if ((n = pwrite(fd, raw, sizeof(raw), 0)) != FILE_SIZE)
 		error = n < 0 ? errno : ENOSPC;
 	else if (flushes)

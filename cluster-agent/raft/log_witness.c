@@ -11,6 +11,7 @@
 #include "lib/alloc.h"
 #include "lib/be.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/lease_guard.h"
 #include "lib/guid.h"
 
 #define AT_INDEX  8
@@ -72,6 +73,7 @@ log_witness_write(int fd, struct log_witness w)
 	be_put64(raw + AT_INDEX, w.index);
 	be_put64(raw + AT_COMMIT, w.commit);
 	be_put64(raw + AT_BOOT, w.boot);
+	lease_check();
 	if (fd >= 0 && pwrite(fd, raw, sizeof(raw), 0) != FILE_SIZE)
 		return; /* the next start assumes a power failure */
 }

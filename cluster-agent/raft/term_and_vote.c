@@ -11,6 +11,7 @@
 #include "lib/be.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/files/lease_guard.h"
 #include "lib/guid.h"
 #include "lib/logging/log.h"
 
@@ -92,6 +93,7 @@ write_slot(struct term_and_vote *s)
 	raw[AT_IS_MEMBER] = s->is_member;
 	raw[AT_IS_JOINING] = s->is_joining;
 	be_put32(raw + AT_CHECKSUM, sum_slot(raw, STATE_SIZE));
+	lease_check();
 	if (pwrite(s->fd, raw, sizeof(raw), at) == STATE_SIZE &&
 	    fdatasync(s->fd) == 0) {
 		s->writes++;

@@ -18,6 +18,7 @@
 #include "fcgi/worker/worker.h"
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
+#include "lib/files/lease_guard.h"
 #include "lib/logging/log.h"
 #include "lib/net/unix_socket.h"
 #include "lib/option.h"
@@ -169,6 +170,7 @@ run_worker(const char *config, const char *path)
 	report_predecessor();
 	if (FCGX_Init() == 0 && (fd = open_listener(path)) >= 0) {
 		status = worker_run(conf, fd) == ERR_OK ? EX_OK : EX_OSERR;
+		lease_check();
 		if (path != NULL)
 			unlink(path);
 	}

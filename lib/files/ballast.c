@@ -13,6 +13,7 @@
 #include "lib/files/ballast.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/files/lease_guard.h"
 #include "lib/files/owner.h"
 
 #define STEP_BYTES ((uint64_t)2 << 20)
@@ -69,6 +70,7 @@ ballast_resize(const char *dir, uint64_t bytes)
 
 	if (bytes == 0)
 		return files_remove(dir, DATA_BALLAST);
+	lease_check();
 	if ((fd = open_locked(dir, O_CREAT)) < 0)
 		return errno;
 	held = ballast_bytes(dir);
@@ -118,6 +120,7 @@ ballast_release(const char *dir, uint64_t free_bytes, uint64_t min_bytes)
 		step = MIN(bytes - min_bytes, roundup(now.missing, STEP_BYTES));
 		bytes -= step;
 		expected = now.unused + step / 2;
+		lease_check();
 		if (ftruncate(fd, (off_t)bytes) != 0 || fsync(fd) != 0)
 			break;
 	}

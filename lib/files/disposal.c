@@ -16,6 +16,7 @@
 #include "lib/array_size.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
+#include "lib/files/lease_guard.h"
 #include "lib/logging/log.h"
 
 #define STEP_BYTES ((size_t)1 << 20)
@@ -59,7 +60,7 @@ static const struct permit_terms {
 } terms[PERMIT_COUNT] = {
     [PERMIT_REPLACED] = {.kinds = SEGMENT},
     [PERMIT_UNINSTALLED] = {.kinds = SEGMENT, .suffix = DATA_PENDING_SUFFIX},
-    [PERMIT_REWRITTEN] = {.kinds = SEGMENT | TABLE | RAFT_LOG},
+    [PERMIT_REWRITTEN] = {.kinds = STORE | RAFT_LOG},
     [PERMIT_CHECKPOINTED] = {.kinds = LOG},
     [PERMIT_EMPTY] = {.kinds = TABLE},
     [PERMIT_JOURNAL] = {.kinds = JOURNAL},
@@ -139,6 +140,7 @@ check_permit(const char *path, enum permit permit)
 		     &terms[permit]) ||
 		 !files_may_exist(path);
 	free(copy);
+	lease_check();
 	if (!may_go)
 		log_error("store",
 		    "keeping %s: it may hold events, and no record says "

@@ -15,6 +15,7 @@
 #include "lib/buf.h"
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
+#include "lib/files/lease_guard.h"
 #include "lib/files/owner.h"
 
 #define STEP_BYTES ((size_t)1 << 20)
@@ -25,6 +26,7 @@ write_all(int fd, const char *p, size_t n, off_t at)
 	ssize_t done;
 
 	while (n > 0) {
+		lease_check();
 		done = pwrite(fd, p, n, at);
 		if (done < 0 && errno == EINTR)
 			continue;
@@ -121,6 +123,7 @@ files_copy(struct files_part *part)
 	if (from < 0)
 		return errno;
 	part->fault = part->to;
+	lease_check();
 	to = open(part->to, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	r = to < 0 ? errno : move_bytes(from, to, part);
 	if (r == 0) {
@@ -145,6 +148,7 @@ int
 files_begin(struct files_draft *f)
 {
 	f->n = 0;
+	lease_check();
 	f->fd = open(f->path,
 	    O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
 	return f->fd < 0 ? errno : 0;
@@ -158,6 +162,7 @@ files_resume(struct files_draft *f, uint64_t n)
 	f->n = n;
 	if ((f->fd = open(f->path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC)) < 0)
 		return errno;
+	lease_check();
 	return ftruncate(f->fd, (off_t)n) == 0 ? 0
 					       : close_both(-1, f->fd, errno);
 }
@@ -344,6 +349,7 @@ files_write(const char *dir, const char *name, const char *text)
 		ended = files_end(&f, r == 0);
 		r = r == 0 ? ended : r;
 	}
+	lease_check();
 	if (r == 0 && rename(draft, path) != 0)
 		r = errno;
 	if (r == 0)
@@ -369,8 +375,10 @@ files_move(const char *from, const char *to, const char *name)
 	char *old_path = xasprintf("%s/%s", from, name);
 	char *new_path = xasprintf("%s/%s", to, name);
 	struct files_part part = {.from = old_path, .to = new_path};
-	int r = rename(old_path, new_path) == 0 ? 0 : errno;
+	int r;
 
+	lease_check();
+	r = rename(old_path, new_path) == 0 ? 0 : errno;
 	if (r == EXDEV && (r = files_size(old_path, &part.end)) == 0)
 		r = files_copy(&part);
 	/* rename(2) also leaves the old name if a power failure kept both. */

@@ -1,21 +1,22 @@
 #include "config.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
-#include <sysexits.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/files/lease.h"
+#include "lib/files/lease_guard.h"
 #include "lib/files/mount.h"
-#include "lib/logging/log.h"
 #include "lib/thread_loop.h"
 
 #define RENEW_MS  500
@@ -24,9 +25,12 @@
 
 /* Of two that write at once, one sees the other's record within this time. */
 #define SETTLE_MS (RENEW_MS * 5 / 2)
+static_assert(SETTLE_MS > 2 * LEASE_TRUST_MS, "the last holder has stopped");
+
+#define DRAFT DATA_LEASE ".new"
 
 /* A record is a line of one length: the machine, and a number or RELEASED. */
-#define MACHINE_BYTES 63
+#define MACHINE_BYTES LEASE_MACHINE_BYTES
 #define RELEASED      "released"
 
 struct record {
@@ -51,7 +55,7 @@ name_machine(char machine[MACHINE_BYTES + 1], const char *dir)
 	struct mount m;
 	FILE *file;
 
-	if (mount_find(&m, dir) && mount_is_remote(&m) &&
+	if (mount_find(&m, dir) && mount_may_be_shared(&m) &&
 	    (file = fopen("/proc/sys/kernel/random/boot_id", "re")) != NULL) {
 		if (fscanf(file, "%36s", boot) == 1)
 			snprintf(machine, MACHINE_BYTES + 1, "%-36s/%-26.*s",
@@ -62,107 +66,203 @@ name_machine(char machine[MACHINE_BYTES + 1], const char *dir)
 	return *boot != '\0';
 }
 
-/* Only a new open(2) is sure to see what another machine wrote.  "": none. */
+/* "": none. */
 static struct record
-read_record(const char *dir)
+record_in(int fd)
 {
-	const int fd = files_open(dir, DATA_LEASE);
 	struct record r = {""};
 
-	if (fd < 0)
-		return r;
-	if (pread(fd, r.text, sizeof(r.text) - 1, 0) != sizeof(r.text) - 1)
+	if (TEMP_FAILURE_RETRY(pread(fd, r.text, sizeof(r.text) - 1, 0)) !=
+	    sizeof(r.text) - 1)
 		*r.text = '\0';
-	close(fd);
 	return r;
 }
 
-/* In place, so that it needs no room on a full disk. */
-static void
-write_record(const char *dir, const char *machine, const char *state)
+/* Only a new open(2) is sure to see what another machine wrote. */
+static struct record
+read_record(const char *dir)
 {
-	const int fd = files_open(dir, DATA_LEASE);
-	struct record r;
+	char *path = xasprintf("%s/" DATA_LEASE, dir);
+	const int fd = open(path, O_RDONLY | O_CLOEXEC);
+	struct record r = {""};
 
-	if (fd < 0)
-		return;
-	snprintf(r.text, sizeof(r.text), "%.63s %-16.16s\n", machine, state);
-	if (pwrite(fd, r.text, sizeof(r.text) - 1, 0) > 0)
-		fdatasync(fd);
-	close(fd);
-}
-
-static void
-renew(const char *dir, const char *machine)
-{
-	char number[17];
-
-	snprintf(number, sizeof(number), "%" PRIx64, (uint64_t)clock_mono_ms());
-	write_record(dir, machine, number);
+	free(path);
+	if (fd >= 0) {
+		r = record_in(fd);
+		close(fd);
+	}
+	return r;
 }
 
 static bool
-is_foreign(const char *dir, const char *machine)
+is_foreign(struct record r, const char *machine)
 {
-	const struct record r = read_record(dir);
-
 	return *r.text != '\0' && memcmp(r.text, machine, MACHINE_BYTES) != 0;
 }
 
-/* False: its holder has renewed it. */
+/* state NULL: a number that differs from the last. */
 static bool
-await_expiry(const char *dir, const struct record *first)
+write_record(int fd, const char *machine, const char *state)
 {
-	const int64_t deadline = clock_mono_ms() + EXPIRY_MS;
-	struct record now = *first;
+	struct record r;
+	char number[17];
 
+	snprintf(number, sizeof(number), "%" PRIx64, (uint64_t)clock_mono_ms());
+	snprintf(r.text, sizeof(r.text), "%.63s %-16.16s\n", machine,
+	    state != NULL ? state : number);
+	return pwrite(fd, r.text, sizeof(r.text) - 1, 0) > 0 &&
+	       fdatasync(fd) == 0;
+}
+
+/*
+ * In place, so that it needs no room on a full disk.  After a freeze between
+ * the read and the write, the descriptor is not of the successor's file.
+ */
+static void
+update_own(const char *dir, const char *machine, const char *state)
+{
+	const int fd = files_open(dir, DATA_LEASE);
+
+	if (fd < 0)
+		return;
+	if (!is_foreign(record_in(fd), machine))
+		write_record(fd, machine, state);
+	close(fd);
+}
+
+static bool
+write_file(const char *dir, const char *name, const char *machine)
+{
+	const int fd = files_open(dir, name);
+	const bool is_written = fd >= 0 && write_record(fd, machine, NULL);
+
+	if (fd >= 0)
+		close(fd);
+	return is_written;
+}
+
+/* From a holder that may only be frozen: in a new file, if there is room. */
+static void
+seize(const char *dir, const char *machine)
+{
+	char *draft = xasprintf("%s/" DRAFT, dir);
+	char *path = xasprintf("%s/" DATA_LEASE, dir);
+
+	write_file(dir, LEASE_SEIZED, machine);
+	if (!write_file(dir, DRAFT, machine) ||
+	    disposal_replace(draft, path, PERMIT_NONE) != 0) {
+		files_remove(dir, DRAFT);
+		write_file(dir, DATA_LEASE, machine);
+	}
+	free(path);
+	free(draft);
+}
+
+enum holder { HOLDER_GONE, HOLDER_ALIVE, HOLDER_SILENT };
+
+static enum holder
+watch_holder(const char *dir, const struct record *first, int64_t ms)
+{
+	const int64_t deadline = clock_mono_ms() + ms;
+	struct record now = *first;
+	bool is_last = false;
+
+	if (*first->text == '\0')
+		return HOLDER_GONE;
 	while (strstr(now.text, RELEASED) == NULL) {
 		if (*now.text != '\0' && strcmp(now.text, first->text) != 0)
-			return false;
-		if (clock_mono_ms() >= deadline)
-			break;
+			return HOLDER_ALIVE;
+		if (is_last)
+			return HOLDER_SILENT;
 		clock_sleep_ms(LOOK_MS);
+		is_last = clock_mono_ms() >= deadline;
 		now = read_record(dir);
 	}
-	return true;
+	return HOLDER_GONE;
 }
 
 static bool
 acquire(const char *dir, const char *machine)
 {
 	const struct record first = read_record(dir);
+	enum holder holder;
 
-	if (memcmp(first.text, machine, MACHINE_BYTES) == 0)
-		return true;
-	if (*first.text != '\0' && !await_expiry(dir, &first))
-		return false;
-	renew(dir, machine);
-	clock_sleep_ms(SETTLE_MS);
-	return !is_foreign(dir, machine);
+	if (memcmp(first.text, machine, MACHINE_BYTES) != 0) {
+		holder = watch_holder(dir, &first, EXPIRY_MS);
+		if (holder == HOLDER_ALIVE)
+			return false;
+		if (holder == HOLDER_SILENT)
+			seize(dir, machine);
+		else
+			write_file(dir, DATA_LEASE, machine);
+		clock_sleep_ms(SETTLE_MS);
+		if (is_foreign(read_record(dir), machine))
+			return false;
+	}
+	lease_guard_begin(dir, machine);
+	return true;
 }
 
+static bool
+has_agent(const char *dir)
+{
+	char *path = xasprintf("%s/" DATA_AGENT_LOCK, dir);
+	const int fd = open(path, O_RDONLY | O_CLOEXEC);
+	struct flock l = files_range(F_RDLCK, 0, 0);
+	const bool has =
+	    fd >= 0 && fcntl(fd, F_OFD_GETLK, &l) == 0 && l.l_type != F_UNLCK;
+
+	if (fd >= 0)
+		close(fd);
+	free(path);
+	return has;
+}
+
+/*
+ * A frozen agent whose lock shows here either keeps us out anyway, or is this
+ * machine's and was replaced: it must not wake to find the lease its own again.
+ */
 bool
 lease_acquire(const char *dir)
 {
 	char machine[MACHINE_BYTES + 1];
 
-	return !name_machine(machine, dir) || acquire(dir, machine);
+	if (!name_machine(machine, dir))
+		return true;
+	if (is_foreign(read_record(dir), machine) && has_agent(dir))
+		return false;
+	return acquire(dir, machine);
 }
 
-/* Even an orderly stop would write to the other's store. */
+void
+lease_join(const char *dir)
+{
+	char machine[MACHINE_BYTES + 1];
+
+	if (!lease_is_guarded() && name_machine(machine, dir))
+		lease_guard_begin(dir, machine);
+	lease_confirm();
+}
+
+bool
+lease_is_held_elsewhere(const char *dir)
+{
+	const struct record first = read_record(dir);
+	char machine[MACHINE_BYTES + 1];
+
+	return *first.text != '\0' && name_machine(machine, dir) &&
+	       is_foreign(first, machine) &&
+	       watch_holder(dir, &first, 4 * RENEW_MS) == HOLDER_ALIVE;
+}
+
 static void *
 keep_renewing(void *arg)
 {
 	struct lease *l = arg;
 
 	do {
-		if (is_foreign(l->dir, l->machine)) {
-			log_error("lease",
-			    "another machine has taken over %s; stopping",
-			    l->dir);
-			_exit(EX_TEMPFAIL);
-		}
-		renew(l->dir, l->machine);
+		lease_confirm();
+		update_own(l->dir, l->machine, NULL);
 	} while (loop_sleep(&l->loop, RENEW_MS));
 	return NULL;
 }
@@ -198,8 +298,7 @@ lease_release(struct lease **lp)
 		return;
 	if (l->holder == getpid()) {
 		loop_stop(&l->loop);
-		if (!is_foreign(l->dir, l->machine))
-			write_record(l->dir, l->machine, RELEASED);
+		update_own(l->dir, l->machine, RELEASED);
 	}
 	free(l->dir);
 	free(l);

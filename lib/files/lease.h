@@ -1,14 +1,15 @@
 /*
- * lease - keeps a second machine out of a data folder on a file server.
+ * lease - keeps a second machine out of a data folder that is shared.
  *
  * Locks do that, unless one of the two has mounted the folder so that its locks
- * stay local.  So on NFS and SMB, the machine that uses the folder also keeps
- * changing the file DATA_LEASE.  Another one watches that file, and takes over
- * if it stays the same for ten seconds.  No clocks are compared, and a kill
- * needs no person.  Processes of one machine are left to their locks.
+ * stay local.  So wherever mount_may_be_shared(), the machine that uses the
+ * folder also keeps changing the file DATA_LEASE.  Another one watches that
+ * file, and takes over if it stays the same for ten seconds.  No clocks are
+ * compared, and a kill needs no person.  Processes of one machine are left to
+ * their locks.
  *
- * It is weaker than a lock: a holder that was frozen for that long may write
- * again before it sees that it has lost the lease.
+ * It is weaker than a lock, since the holder may only have been frozen: see
+ * lease_guard.h.  A process that acquires, holds or joins a lease is guarded.
  *
  * On other file systems, and where the file cannot be written, all succeeds.
  */
@@ -18,6 +19,14 @@
 #include <stdbool.h>
 
 #include "lib/err.h"
+#include "lib/files/data_folder.h"
+
+/* A mark for store/bdb/log_fence.h: the last holder did not release it. */
+#define LEASE_SEIZED DATA_LEASE ".seized"
+
+#define LEASE_HELD_ELSEWHERE                                              \
+	"The node is running on another machine, or on another mount of " \
+	"its folder. Run this there."
 
 struct lease;
 
@@ -33,6 +42,12 @@ bool lease_acquire(const char *dir);
  * ERR_IO: there is no thread.
  */
 enum err lease_hold(struct lease **, const char *dir);
+
+/* For a process that works in the folder under another's lease_hold(). */
+void lease_join(const char *dir);
+
+/* Whether another machine is renewing it.  If one has died, this takes 2 s. */
+bool lease_is_held_elsewhere(const char *dir);
 
 /* In a forked child, the lease stays with the parent.  Accepts NULL inside. */
 void lease_release(struct lease **);

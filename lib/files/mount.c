@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/files/mount.h"
 
 /* As in /proc/self/mountinfo; -1: unknown.  statx(2) tells only since 5.8. */
@@ -81,7 +82,24 @@ mount_fini(struct mount *m)
 }
 
 bool
-mount_is_remote(const struct mount *m)
+mount_may_be_shared(const struct mount *m)
+{
+	static const char *const local[] = {"aufs", "bcachefs", "btrfs",
+	    "devtmpfs", "erofs", "exfat", "ext2", "ext3", "ext4", "f2fs",
+	    "fuse.fuse-overlayfs", "fuseblk", "hfsplus", "iso9660", "jffs2",
+	    "jfs", "nilfs2", "ntfs", "ntfs3", "overlay", "ramfs", "reiserfs",
+	    "rootfs", "squashfs", "tmpfs", "ubifs", "udf", "vfat", "xfs",
+	    "zfs"};
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(local); i++)
+		if (slice_is(m->type, local[i]))
+			return false;
+	return true;
+}
+
+static bool
+is_nfs_or_smb(const struct mount *m)
 {
 	return slice_is(m->type, "nfs") || slice_is(m->type, "nfs4") ||
 	       slice_is(m->type, "cifs") || slice_is(m->type, "smb3");
@@ -92,7 +110,7 @@ mount_local_locks_option(const struct mount *m)
 {
 	struct slice rest = m->options, option;
 
-	while (mount_is_remote(m) && rest.n > 0) {
+	while (is_nfs_or_smb(m) && rest.n > 0) {
 		option = slice_take(&rest, ',');
 		if (slice_is(option, "nolock") || slice_is(option, "nobrl") ||
 		    (slice_starts(option, "local_lock=") &&

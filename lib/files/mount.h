@@ -24,8 +24,11 @@ struct mount {
 bool mount_find(struct mount *, const char *path);
 void mount_fini(struct mount *);
 
-/* Whether it is NFS or SMB, which other machines may have mounted too. */
-bool mount_is_remote(const struct mount *);
+/*
+ * Whether another kernel, or a mount with locks of its own, may show the same
+ * files: true of all but the types that are known to be local.
+ */
+bool mount_may_be_shared(const struct mount *);
 
 /*
  * The option that keeps locks from reaching the server, as in "nolock".  Empty:

@@ -11,6 +11,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "lib/files/lease_guard.h"
 #include "lib/net/unix_socket.h"
 
 const char unix_socket_abstract[] = "(abstract)";
@@ -131,6 +132,7 @@ unix_socket_peer_is(int fd, const char *label)
 static bool
 claim_name(const struct new_socket *s, const char *name)
 {
+	lease_check();
 	return fchmod(s->fd, 0600) == 0 &&
 	       (unlinkat(s->folder, name, 0) == 0 || errno == ENOENT);
 }

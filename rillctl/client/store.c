@@ -5,6 +5,7 @@
 
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/files/lease.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/store.h"
 #include "store/process/custody.h"
@@ -16,6 +17,8 @@
 bool
 ctl_store_is_in_reach(const struct conf *conf)
 {
+	if (lease_is_held_elsewhere(conf->data))
+		return ctl_text_fail(false, LEASE_HELD_ELSEWHERE);
 	return !control_is_out_of_reach(conf->data) ||
 	       ctl_text_fail(false, CONTROL_OUT_OF_REACH);
 }
@@ -26,6 +29,8 @@ ctl_store_has_agent(const struct conf *conf)
 	struct custody *c;
 	bool alive;
 
+	if (!ctl_store_is_in_reach(conf))
+		return false;
 	if (custody_open(&c, conf->data) != ERR_OK)
 		return ctl_text_fail(
 		    false, "%s: %s", conf->data, strerror(errno));
@@ -35,7 +40,7 @@ ctl_store_has_agent(const struct conf *conf)
 		ctl_text_fail(0,
 		    "no agent is running for %s; start the node first",
 		    conf->data);
-	return alive && ctl_store_is_in_reach(conf);
+	return alive;
 }
 
 /* The agent lets others in a moment before it listens, so it is asked again. */

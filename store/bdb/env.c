@@ -20,6 +20,7 @@
 #include "store/bdb/env_io.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"
+#include "store/bdb/log_fence.h"
 #include "store/bdb/page_check.h"
 #include "store/bdb/purge/page_clearing.h"
 #include "store/bdb/purge/table_rewrite.h"
@@ -324,6 +325,7 @@ open_all(struct env *env, const struct env_options *o)
 	if (o->recover &&
 	    ((r = disk_space_check_recovery(
 		  o->dir, in_files ? regions_bytes(cache_bytes) : 0)) != 0 ||
+		(r = log_fence_raise(o->dir)) != 0 ||
 		(r = env_io_flush_logs(o->dir)) != 0 ||
 		(r = check_before_recovery(o)) != 0))
 		return r;

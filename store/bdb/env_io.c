@@ -16,6 +16,7 @@
 #include "lib/alloc.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/files/lease_guard.h"
 #include "lib/files/owner.h"
 #include "lib/logging/log.h"
 #include "store/bdb/data_files.h"
@@ -23,6 +24,7 @@
 #include "store/bdb/env_io.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"
+#include "store/bdb/log_fence.h"
 #include "store/bdb/page_check.h"
 #include "store/bdb/regions.h"
 
@@ -179,6 +181,7 @@ flush_or_panic(int fd)
 	struct env *env = atomic_load(&present);
 	int r = flush_fd(fd);
 
+	lease_confirm();
 	if (r != 0 && env != NULL)
 		env_panic(env);
 	return r;
@@ -249,11 +252,13 @@ write_at(int fd, const void *p, size_t n, off_t offset)
 	ssize_t done;
 	int error;
 
+	lease_check();
 	if (env == NULL)
 		return pwrite(fd, p, n, offset);
 	if (env->is_recovering && n != ENV_PAGE_BYTES &&
 	    (errno = flush_zeroed_tail(fd)) != 0)
 		return -1;
+	lease_check();
 	done = pwrite(fd, p, n, offset);
 	error = done < 0 ? errno : ENOSPC;
 	if (done == (ssize_t)n ? (error = follow_write(fd, offset, n)) == 0
@@ -330,7 +335,11 @@ open_file(const char *path, int flags, ...)
 	va_start(ap, flags);
 	mode = va_arg(ap, int);
 	va_end(ap);
+	lease_check();
 	fd = open_by_kind(path, flags, (mode_t)mode);
+	/* The name may already be that of a successor's copy. */
+	if ((flags & O_ACCMODE) != O_RDONLY)
+		lease_confirm();
 	if (fd >= 0 && fd < MAX_CHECKED_FDS)
 		has_checksums[fd] = name != NULL &&
 				    data_files_is_table(name + 1) &&
@@ -543,6 +552,7 @@ env_io_begin(struct env *env)
 
 	atomic_store(&present, env);
 	if ((r = db_env_set_func_fsync(flush_or_panic)) != 0 ||
+	    (r = log_fence_guard_library()) != 0 ||
 	    (r = db_env_set_func_ioinfo(report_size)) != 0 ||
 	    (r = db_env_set_func_pwrite(write_at)) != 0)
 		return r;

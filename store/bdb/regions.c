@@ -14,6 +14,7 @@
 #include "lib/alloc.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/files/lease_guard.h"
 #include "lib/files/owner.h"
 #include "lib/slice.h"
 #include "store/bdb/env_tables.h"
@@ -260,6 +261,7 @@ regions_end(void)
 {
 	while (held.n > 0) {
 		held.n--;
+		lease_check();
 		unlink(held.links[held.n]);
 		free(held.links[held.n]);
 		close(held.fds[held.n]);
@@ -300,6 +302,7 @@ regions_begin(const char *dir)
 
 	for (i = 0; i <= REGIONS_MAX; i++) {
 		path = path_of(dir, i);
+		lease_check();
 		if (is_link(path))
 			unlink(path);
 		free(path);

@@ -8,6 +8,7 @@
 #include "lib/alloc.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/files/lease_guard.h"
 #include "store/connectors/reached.h"
 #include "store/process/wakeup.h"
 
@@ -42,6 +43,7 @@ write_record(int fd, int64_t run, int64_t position)
 {
 	const struct reached_record r = {run, position, run ^ position};
 
+	lease_check();
 	return pwrite(fd, &r, sizeof(r), 0) == sizeof(r);
 }
 

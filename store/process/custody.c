@@ -15,6 +15,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/lease.h"
+#include "lib/files/lease_guard.h"
 #include "lib/logging/log.h"
 #include "store/process/custody.h"
 #include "store/process/watchdog.h"
@@ -227,6 +228,7 @@ slot_mark(struct custody *c, int slot, const char *program)
 		    strnlen(program,
 			sizeof(((struct custody_member *)0)->program) - 1));
 	}
+	lease_check();
 	if (pwrite(c->workers_fd, raw, sizeof(raw), slot_at(slot)) !=
 	    (ssize_t)sizeof(raw))
 		return ERR_IO;
@@ -304,6 +306,7 @@ custody_casualties(struct custody *c)
 static void
 set_byte(struct custody *c, off_t at, unsigned char byte)
 {
+	lease_check();
 	if (c->slot >= 0 &&
 	    pwrite(c->workers_fd, &byte, 1, slot_at(c->slot) + at) != 1)
 		log_error("custody", "reporting: %s", strerror(errno));
@@ -458,6 +461,7 @@ custody_enter(struct custody *c, const char *program)
 	assert(c->slot < 0);
 	if (!custody_vouched(c) || custody_casualties(c) > 0)
 		return ERR_UNAVAILABLE;
+	lease_join(c->dir);
 	if ((c->slot = take_slot(c)) < 0)
 		return ERR_BUSY;
 	e = watchdog_start(&c->beat, c->workers_fd, beats_of(c->slot));

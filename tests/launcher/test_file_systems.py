@@ -13,6 +13,7 @@ import signal
 import subprocess
 import tempfile
 import threading
+import time
 from collections.abc import Callable, Iterator
 
 import pytest
@@ -217,25 +218,77 @@ def other_machine_running(node: OnVolume) -> Iterator[None]:
         thread.join()
 
 
+@pytest.mark.parametrize("kind, has_lease", [
+    ("fuse.sshfs", True), ("virtiofs", True), ("9p", True), ("vboxsf", True), ("ext4", False), ("overlay", False)])
+def test_only_a_folder_that_may_be_shared_has_a_lease(on_volume: Callable, kind: str, has_lease: bool) -> None:
+    node = on_volume(mount=f"{kind} rw")
+    node.agent_command()
+    with other_machine_running(node):
+        said = run(*node.preload(), BUILD / "store/rillctl", "--config", node.config, "status").stdout
+    assert ("running on another machine" in said) == has_lease, said
+
+
 def test_nothing_starts_beside_another_machines_node(on_volume: Callable) -> None:
-    node = on_volume(mount="nfs rw,nolock")
+    node = on_volume(mount="fuse.sshfs rw")
     with other_machine_running(node):
         assert "a node on another machine uses" in node.refusal()
         assert "another rill-agent" in run(*node.agent_command()).stdout
         repair = run(*node.preload(), BUILD / "store/rillctl", "--config", node.config, "repair")
         assert repair.returncode != 0
+        for command in "export", "scavenge", "verify":
+            done = run(*node.preload(), BUILD / "store/rillctl", "--config", node.config, command)
+            assert done.returncode != 0 and "running on another machine" in done.stdout, done.stdout
     assert not list(node.store.glob("*.db"))
 
 
 def test_a_node_takes_over_from_a_killed_one_and_stops_when_it_is_replaced(on_volume: Callable) -> None:
     node = on_volume(mount="nfs rw,nolock")
-    write_lease(node, 7)
     node.start()
+    assert node.append("order-1", {}).status == 201
+    node.kill()
+    write_lease(node, 7)
+    with open(max(node.store.glob("log.*")), "rb") as log, open(node.store / "lease", "rb") as lease:
+        node.start()
+        wait_until(lambda: all(os.fstat(file.fileno()).st_nlink == 0 for file in (log, lease)),
+                   START_SECONDS, "the killed node's files are cut off")
+    assert node.append("order-1", {}, headers={"ES-ExpectedVersion": "0"}).status == 201
     wait_until(lambda: b'rill_problem{kind="locks_local"} 1' in node.request("GET", "/metrics").body,
                START_SECONDS, "the problem shows")
     with other_machine_running(node):
         assert node.process.wait(START_SECONDS) != 0
     assert "another machine has taken over" in node.output
+
+
+def family_of(pid: int) -> list[int]:
+    children = (int(word) for file in pathlib.Path(f"/proc/{pid}/task").glob("*/children")
+                for word in file.read_text().split())
+    return [pid, *(member for child in children for member in family_of(child))]
+
+
+def test_a_replaced_node_that_wakes_changes_nothing(on_volume: Callable) -> None:
+    node = on_volume(mount="nfs rw,nolock")
+    node.start()
+    assert node.append("order-1", {}).status == 201
+
+    def folder() -> tuple[set[pathlib.Path], list[int]]:
+        files = sorted([*node.store.glob("log.*"), *node.store.glob("[a-z]*.db")])
+        return set(node.data.rglob("*")), [file.stat().st_mtime_ns for file in files]
+
+    family = family_of(node.process.pid)
+    try:
+        for pid in family:
+            os.kill(pid, signal.SIGSTOP)
+        write_lease(node, "released")
+        time.sleep(1.25)  # as a successor does before it touches the folder
+        assert "another machine" in run(*node.command()).stdout, "a second start must not win the lease back"
+        before = folder()
+        node.process.terminate()
+    finally:
+        for pid in reversed(family):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGCONT)
+    assert node.process.wait(START_SECONDS) == os.EX_TEMPFAIL
+    assert folder() == before
 
 
 def test_a_node_that_stops_gives_up_its_lease(on_volume: Callable) -> None:

@@ -27,6 +27,7 @@ EXEMPT = {
     "migrate/history/removals.c": "its scratch file",
     "migrate/numbering/rill_indexes.c": "its scratch file",
     "lib/terminal/output_file.c": "the file that the user has named, and its draft",
+    "store/bdb/log_fence.c": "what Berkeley DB would do itself",
     "store/bdb/regions.c": "shared memory",
     "store/bdb/segments/chunk_cache.c": "the note of a failed fetch",
     "store/maintenance/continuous_backup/fetcher.c": "cached chunks of the bucket",

@@ -15,6 +15,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
+#include "lib/files/lease_guard.h"
 #include "lib/files/owner.h"
 #include "lib/logging/log.h"
 #include "store/bdb/continuous_backup/commit_mark.h"
@@ -201,6 +202,7 @@ add_commit(struct env *env, const struct marked_commit *c)
 	be_put32(head + 4, journal_checksum(c->rows));
 	/* Even if it fails, or a full disk would get a file per commit. */
 	end->next++;
+	lease_check();
 	if ((n = pwritev(env->journal->fd, parts, 2, (off_t)end->offset)) < 0)
 		return errno;
 	if ((size_t)n < sizeof(head) + c->rows.n)

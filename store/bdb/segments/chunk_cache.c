@@ -13,6 +13,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/lease_guard.h"
 #include "lib/net/node_socket.h"
 #include "lib/net/unix_socket.h"
 #include "store/bdb/segments/chunk_cache.h"
@@ -108,6 +109,7 @@ hold_part(const struct chunk_part *part, const char *bytes)
 
 	*held = (struct held_part){*part, holding->bytes};
 	holding->bytes += part->bytes;
+	lease_check();
 	if (pwrite(holding->fd, bytes, part->bytes, (off_t)held->at) ==
 		(ssize_t)part->bytes &&
 	    tsearch(held, &holding->parts, compare_parts) != NULL)
@@ -194,6 +196,7 @@ remove_answer(const char *dir, const struct chunk_part *c, const char *suffix)
 {
 	char *path = chunk_cache_path(dir, c, suffix);
 
+	lease_check();
 	unlink(path);
 	free(path);
 }

@@ -13,6 +13,7 @@
 #include "lib/alloc.h"
 #include "lib/be.h"
 #include "lib/files/disposal.h"
+#include "lib/files/lease_guard.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/segments/segment_parts.h"
 #include "store/bdb/segments/segment_stub.h"
@@ -460,6 +461,7 @@ write_head(const struct stub_writer *w)
 	be_put64(more + 16, s->derived_at);
 	memcpy(more + AT_BACKUP, &w->origin->backup, sizeof(w->origin->backup));
 	be_put32(more + MORE_SIZE, segment_part_crc(0, slice(more, MORE_SIZE)));
+	lease_check();
 	return pwrite(w->draft.fd, head, sizeof(head), 0) == sizeof(head)
 		   ? ERR_OK
 		   : ERR_IO;

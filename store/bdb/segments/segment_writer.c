@@ -14,6 +14,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
+#include "lib/files/lease_guard.h"
 #include "lib/files/owner.h"
 #include "lib/logging/log.h"
 #include "store/bdb/handles.h"
@@ -70,6 +71,7 @@ create_draft(struct segment_writer *w)
 
 	segment_draft_name(name);
 	path = xasprintf("%s/%s", w->dir, name);
+	lease_check();
 	if ((w->fd = file_owner_open(path, O_RDWR | O_CREAT | O_EXCL, 0600)) <
 	    0) {
 		r = errno;

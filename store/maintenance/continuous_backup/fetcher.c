@@ -18,6 +18,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
+#include "lib/files/lease_guard.h"
 #include "lib/logging/log.h"
 #include "lib/mutex.h"
 #include "lib/net/node_socket.h"
@@ -123,6 +124,7 @@ shrink_share(struct cache_share *share, uint64_t bytes)
 		oldest = STAILQ_FIRST(&share->files);
 		STAILQ_REMOVE_HEAD(&share->files, by_age);
 		share->bytes -= oldest->bytes;
+		lease_check();
 		unlink(oldest->path);
 		free(oldest->path);
 		free(oldest);

@@ -13,6 +13,7 @@
 #include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/lease.h"
 #include "lib/net/node_socket.h"
 #include "lib/net/unix_socket.h"
 #include "store/process/custody.h"
@@ -212,8 +213,9 @@ refuse_connection(struct control_call *c, int error)
 {
 	if (error == ENOENT || error == ECONNREFUSED)
 		return fail_call(c, ERR_UNAVAILABLE,
-		    control_is_out_of_reach(c->dir) ? CONTROL_OUT_OF_REACH
-						    : "No agent is running.");
+		    lease_is_held_elsewhere(c->dir)   ? LEASE_HELD_ELSEWHERE
+		    : control_is_out_of_reach(c->dir) ? CONTROL_OUT_OF_REACH
+						      : "No agent is running.");
 	snprintf(c->why, sizeof(c->why),
 	    "The agent's socket cannot be opened: %s.%s", strerror(error),
 	    error == EACCES ? " Use sudo, or run this as the node's user."
