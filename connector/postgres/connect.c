@@ -2,18 +2,23 @@
 
 #include <ctype.h>
 #include <netdb.h>
+#include <pwd.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "connector/postgres/connect.h"
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/config/conf.h"
+#include "lib/files/files.h"
 #include "lib/json/object.h"
 #include "lib/net/egress.h"
+#include "lib/net/host_roots.h"
 #include "lib/spelling.h"
 
-#define MAX_OPTIONS  80 /* more than libpq has */
-#define DEFAULT_HOST "/var/run/postgresql"
+#define MAX_OPTIONS             80 /* more than libpq has */
+#define DEFAULT_HOST            "/var/run/postgresql"
+#define LIBPQ_WITH_SYSTEM_ROOTS 160000
 
 static void
 set_option(json_t *options, const char *name, struct slice value)
@@ -130,6 +135,51 @@ read_options(json_t *options, struct run *r)
 		   "special characters percent-encoded, or like "
 		   "Host=...;Database=...;Username=...;Password=.... "
 		   "It cannot have a service or a hostaddr.");
+}
+
+static const char *
+option_or_variable(
+    const json_t *options, const char *name, const char *variable)
+{
+	const char *given = object_text(options, name), *set = getenv(variable);
+
+	return *given == '\0' && set != NULL ? set : given;
+}
+
+/* Where libpq looks by itself. */
+static bool
+has_roots_at_home(void)
+{
+	const char *home = getenv("HOME");
+	const struct passwd *user;
+
+	if ((home == NULL || *home == '\0') &&
+	    (user = getpwuid(geteuid())) != NULL)
+		home = user->pw_dir;
+	return home != NULL && files_have(home, ".postgresql/root.crt");
+}
+
+/*
+ * Only for verify-full.  With any roots, libpq verifies in the weaker modes
+ * too, and verify-ca would accept whoever has a certificate from a public
+ * authority.
+ */
+static void
+default_to_host_roots(json_t *options)
+{
+	const char *mode = option_or_variable(options, "sslmode", "PGSSLMODE");
+	const char *roots =
+	    option_or_variable(options, "sslrootcert", "PGSSLROOTCERT");
+
+	if (strcmp(mode, "verify-full") != 0 ||
+	    (*roots == '\0' ? has_roots_at_home()
+			    : strcmp(roots, "system") != 0))
+		return;
+	roots = PQlibVersion() >= LIBPQ_WITH_SYSTEM_ROOTS
+		    ? "system"
+		    : host_roots_find()->file;
+	if (roots != NULL)
+		set_option(options, "sslrootcert", slice_str(roots));
 }
 
 static bool
@@ -271,8 +321,12 @@ connect_to_database(struct database *db, struct run *r)
 	/* Either would lead past the check of addresses. */
 	unsetenv("PGSERVICE");
 	unsetenv("PGHOSTADDR");
-	is_connected = read_options(options, r) &&
-		       json_object_set_new(options, "client_encoding",
+	if (!read_options(options, r)) {
+		json_decref(options);
+		return false;
+	}
+	default_to_host_roots(options);
+	is_connected = json_object_set_new(options, "client_encoding",
 			   json_string("UTF8")) == 0 &&
 		       try_hosts(db, options) &&
 		       inspect_session(db, object_text(options, "search_path"));

@@ -4,10 +4,12 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 
 import pytest
 
+from authority import Authority
 from connectors import FILTER, SECONDS, Connector, ask, encoded
 from destinations import PASSWORD, Postgres, output_of
 from erasing import erase
@@ -148,6 +150,38 @@ def test_only_listed_hosts_are_reached(tmp_path: pathlib.Path, postgres: Postgre
     with started(Node(tmp_path / "node", connector=True, connector_hosts=["127.0.0.2"])) as node:
         for string in (postgres.url, f"host={postgres.folder} port={postgres.port} user=shop dbname=postgres"):
             Connector(node).create({**postgres.settings, "connectionString": string}).start().await_error("not listed in connector_hosts")
+
+
+def test_only_verify_full_falls_back_on_the_hosts_certificates(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    postgres, trusted, other = Postgres(), Authority(tmp_path), Authority(tmp_path, "other")
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("SSL_CERT_FILE", str(trusted.root))
+
+    def certify(authority: Authority) -> None:
+        for source, name in zip(authority.node(), ["server.crt", "server.key"]):
+            path = postgres.folder / "data" / name
+            path.write_bytes(source.read_bytes())
+            path.chmod(0o600)
+            shutil.chown(path, postgres.folder.owner())
+
+    def outcome(query: str) -> dict:
+        return Connector(node).create({**postgres.settings, "connectionString": f"{postgres.url}?{query}"}).do("POST", "/test")
+
+    certify(trusted)
+    postgres.command += ["-c", "ssl=on"]
+    with postgres, started(Node(tmp_path / "node", connector=True)) as node:
+        assert outcome("sslmode=verify-full")["ok"]
+        assert outcome("sslmode=verify-full&sslrootcert=system")["ok"]
+        assert "verify failed" in outcome(f"sslmode=verify-full&sslrootcert={other.root}")["message"]
+        assert "root.crt" in outcome("sslmode=verify-ca")["message"]
+        postgres.stop()
+        certify(other)
+        postgres.start()
+        assert "verify failed" in outcome("sslmode=verify-full")["message"]
+        assert outcome("sslmode=require")["ok"]
+        (tmp_path / ".postgresql").mkdir()
+        shutil.copy(other.root, tmp_path / ".postgresql/root.crt")
+        assert outcome("sslmode=verify-full")["ok"]
 
 
 def test_the_manuals_commands_give_a_read_model(tmp_path: pathlib.Path, postgres: Postgres) -> None:
