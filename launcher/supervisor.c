@@ -129,6 +129,13 @@ describe_projector(struct child *c, const struct plan *p)
 		    "install nodejs and restart");
 		return;
 	}
+	if (strchr(p->programs.projector, '\\') != NULL) {
+		console_warn(
+		    "JavaScript projections cannot run: Node.js refuses the "
+		    "backslash in %s; move Rill to a path without one",
+		    p->programs.projector);
+		return;
+	}
 	child_add(c, p->programs.nodejs, END);
 	if (p->has_few_tasks) {
 		child_add(c, "--v8-pool-size=1", END);

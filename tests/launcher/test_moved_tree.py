@@ -67,6 +67,20 @@ def moved_node(request: pytest.FixtureRequest) -> Iterator[MovedNode]:
         assert node.stop() == 0, node.output
 
 
+# First, so that it shares the tree of the next tests.
+@pytest.mark.parametrize("node", ["directly"], indirect=True)
+def test_it_says_that_a_backslash_in_its_path_stops_projections(node: MovedNode) -> None:
+    place = node.tree.with_name("other")
+    place.mkdir()
+    place.chmod(0o777)
+    other = MovedNode(place)
+    other.tree, other.as_user = place / "a\\b", node.as_user
+    shutil.copytree(node.tree, other.tree, symlinks=True, copy_function=os.link)
+    other.start()
+    assert other.stop() == 0
+    assert "Node.js refuses the backslash" in other.output
+
+
 def test_it_serves_the_web_ui(node: MovedNode) -> None:
     assert node.request("GET", "/web/index.html").status == 200
 
