@@ -6,6 +6,7 @@
 
 home=/opt/rill
 list=share/rill/files
+enabled_once=$home/enabled-once
 unit_folder=/usr/local/lib/systemd/system
 web_server=/etc/rill/lighttpd.conf
 commands='bin/rill bin/rillctl sbin/rill-setup'
@@ -46,18 +47,27 @@ copy_files() {
     rm -rf "$fresh"
 }
 
+is_our_link() {
+    [ "$(readlink "/usr/local/$1")" = "$home/$1" ]
+}
+
 # A rillctl that was configured for this very prefix looks for the settings below it.
 add_links() {
     mkdir -p /usr/local/bin /usr/local/sbin
     for command in $commands; do
-        ln -sfn "$home/$command" "/usr/local/$command"
+        if [ ! -e "/usr/local/$command" ] && [ ! -L "/usr/local/$command" ]; then
+            ln -s "$home/$command" "/usr/local/$command"
+        elif ! is_our_link "$command"; then
+            echo "rill-setup: /usr/local/$command is not this installation's, and stays;" \
+                "use $home/$command"
+        fi
     done
     [ "$configured_etc" != "$home/etc" ] || [ -e "$home/etc" ] || ln -s /etc "$home/etc"
 }
 
 remove_links() {
     for command in $commands; do
-        [ "$(readlink "/usr/local/$command")" != "$home/$command" ] || rm "/usr/local/$command"
+        ! is_our_link "$command" || rm "/usr/local/$command"
     done
     [ "$(readlink "$home/etc")" != /etc ] || rm "$home/etc"
 }
@@ -94,6 +104,16 @@ has_nodejs() {
         "$home/sbin/rill-projector" --help >/dev/null 2>&1
 }
 
+# A unit is enabled only once.  After that, whether it runs is the administrator's choice.
+enable_new_unit() {
+    ! grep -Fqsx "$1" "$enabled_once" || return 0
+    case $(systemctl is-enabled "$1") in
+    masked*) ;;
+    *) systemctl --quiet enable "$1" ;;
+    esac
+    echo "$1" >>"$enabled_once"
+}
+
 start_units() {
     set -- rill.target rill-agent rill-fcgi.socket rill-gateway rill-connector
     ! grep -q '^HTTP=/' "$gateway" || set -- "$@" rill-lighttpd
@@ -103,7 +123,17 @@ start_units() {
         echo 'rill-setup: for JavaScript projections, install Node.js 18 or later, and run this again'
     fi
     systemctl daemon-reload
-    { systemctl restart rill.target && systemctl --quiet enable --now "$@"; } ||
+    enabled=
+    for unit; do
+        enable_new_unit "$unit"
+        if systemctl --quiet is-enabled "$unit"; then
+            enabled="$enabled $unit"
+        else
+            echo "rill-setup: $unit stays $(systemctl is-enabled "$unit")"
+        fi
+    done
+    # shellcheck disable=SC2086 # a list
+    { systemctl restart rill.target && systemctl start rill.target $enabled; } ||
         fail "a service does not start; see \`journalctl -u 'rill-*'\`"
 }
 
@@ -117,7 +147,15 @@ is_serving() {
     esac
 }
 
+is_switched_off() {
+    ! systemctl --quiet is-enabled "$1" && ! systemctl --quiet is-active "$1"
+}
+
 await_service() {
+    if is_switched_off rill-agent || is_switched_off rill-gateway; then
+        echo "rill-setup: Rill is installed in $home, but its agent or gateway is switched off"
+        return
+    fi
     end=$(($(date +%s) + 60))
     until is_serving; do
         [ "$(date +%s)" -lt "$end" ] ||
@@ -149,11 +187,13 @@ remove_service() {
     # shellcheck disable=SC2086 # a list
     systemctl --quiet disable --now $units
     for unit in $units; do
-        rm "$unit_folder/$unit"
+        # systemctl does not disable a masked unit.
+        rm -f "$unit_folder/$unit" /etc/systemd/system/*.wants/"$unit"
     done
     systemctl daemon-reload
     remove_links
     remove_files
+    rm -f "$enabled_once"
     rmdir --ignore-fail-on-non-empty "$home"
     echo "rill-setup: Rill is removed. Its store, its users, /etc/rill and $gateway stay."
 }

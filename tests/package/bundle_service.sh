@@ -50,7 +50,10 @@ try_beside_package() {
 
 try_installing() {
     inside userdel www-data # only Debian has it
+    inside mv /usr/bin/setpriv /usr/bin/setpriv.hidden # nor has every host this
     claim "one command installs it" set_up install
+    claim "the gateway gets the settings" inside grep -q CONFIG=--config /run/rill-gateway.env
+    inside mv /usr/bin/setpriv.hidden /usr/bin/setpriv
     claim "the node takes an event at once" inside curl -sfL -H 'ES-EventType: tried' \
         -H 'Content-Type: application/json' -d '{}' http://127.0.0.1:2113/streams/first
     claim "rillctl finds the node" type_as_root '/usr/local/bin/rillctl status --check'
@@ -78,8 +81,22 @@ try_upgrading() {
     claim "nothing has failed" nothing_failed
 }
 
+try_keeping_choices() {
+    inside sh -c 'rm /usr/local/bin/rillctl && echo theirs >/usr/local/bin/rillctl'
+    inside systemctl --quiet disable --now rill-connector
+    claim "it upgrades with a disabled service" set_up install
+    claim "which stays off" not inside systemctl --quiet is-active rill-connector
+    claim "and disabled" not inside systemctl --quiet is-enabled rill-connector
+    inside systemctl --quiet mask --now rill-connector rill-gateway
+    claim "it upgrades with masked ones" set_up install
+    claim "and says that the node is off" grep -q 'gateway is switched off' "$machine/log"
+}
+
 try_removing() {
     claim "one command removes it" set_up remove
+    claim "somebody else's rillctl is untouched" inside grep -qx theirs /usr/local/bin/rillctl
+    inside rm /usr/local/bin/rillctl
+    inside systemctl --quiet unmask rill-connector rill-gateway
     claim "no process is left" not inside pgrep '^rill|^lighttpd'
     claim "of the files, only the administrator's" test "$(inside find /opt/rill /usr/local /etc/systemd \
         -path '*rill*' ! -path /opt/rill)" = /opt/rill/notes
@@ -107,5 +124,6 @@ start_machine
 try_beside_package
 try_installing
 try_upgrading
+try_keeping_choices
 try_removing
 try_taken_port
