@@ -25,6 +25,7 @@
 #include "lib/files/lease.h"
 #include "lib/files/node_folder.h"
 #include "lib/files/owner.h"
+#include "lib/files/temporary_record.h"
 #include "lib/net/node_socket.h"
 #include "lib/shell_word.h"
 #include "store/process/log_fingerprint.h"
@@ -467,6 +468,17 @@ rehearse_folders(struct plan *p)
 	p->run = p->sockets = temporary_folder_make(NODE_SOCKET_MAX_FOLDER);
 }
 
+static void
+settle_temporary_record(const struct plan *p)
+{
+	const int error = p->is_temporary ? temporary_record_write(p->data)
+					  : temporary_record_end(p->data);
+
+	if (error != 0)
+		console_die("cannot record whether %s is temporary: %s",
+		    p->data, strerror(error));
+}
+
 void
 data_folder_prepare(struct plan *p)
 {
@@ -492,6 +504,7 @@ data_folder_prepare(struct plan *p)
 		check_file_system(p->data);
 		refuse_unwritable(p);
 	}
+	settle_temporary_record(p);
 	p->store = real_store(p);
 	p->is_new_store = !node_folder_has_store(p->store);
 	/* Before anything is written that a node elsewhere would read. */

@@ -18,6 +18,7 @@
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
+#include "lib/files/temporary_record.h"
 #include "lib/net/node_socket.h"
 #include "store/process/ipc/reset_link.h"
 
@@ -28,7 +29,8 @@ enum { KILLED_AGENT, KILLED_CONNECTOR, KILLED_PROJECTOR };
 /* These belong to the processes that stay. */
 static const char *const kept[] = {DATA_RUN_FOLDER, DATA_CERTIFICATES,
     DATA_LEASE, DATA_SOCKETS, DATA_RECENT_LOG, DATA_RESET_SOCKET,
-    DATA_PROJECTOR_SOCKET, DATA_PROJECTOR_SOCKET ".new", NULL};
+    DATA_PROJECTOR_SOCKET, DATA_PROJECTOR_SOCKET ".new", TEMPORARY_RECORD,
+    NULL};
 
 void
 reset_init(struct reset *r)
@@ -64,7 +66,8 @@ add_asker(struct reset *r, int link, int client)
 	const ssize_t n = recv(link, a.reply, RESET_MAX_REPLY, MSG_WAITALL);
 
 	a.n = n > 0 ? (size_t)n : 0;
-	if (a.n > 0 && a.n < RESET_MAX_REPLY && r->naskers < RESET_MAX_ASKERS)
+	if (a.n > 0 && a.n < RESET_MAX_REPLY && r->naskers < RESET_MAX_ASKERS &&
+	    send_word(link, RESET_ASK))
 		r->askers[r->naskers++] = a;
 	else
 		drop_asker(&a);
@@ -171,6 +174,21 @@ begin_ending(struct reset *r)
 	for (m = r->members; m < r->members + r->nmembers; m++)
 		if (m->is_worker && m->has_entered)
 			send_word(m->fd, RESET_LEAVE);
+	r->must_replace_agent = true;
+}
+
+/* Leaving workers need it to check the credentials of further resets. */
+static void
+replace_agent_after_workers(struct reset *r)
+{
+	const struct reset_member *m;
+
+	if (!r->must_replace_agent)
+		return;
+	for (m = r->members; m < r->members + r->nmembers; m++)
+		if (m->is_worker && m->has_entered)
+			return;
+	r->must_replace_agent = false;
 	r->killed[KILLED_AGENT] = child_discard(r->agent);
 	child_start(r->agent);
 }
@@ -183,9 +201,11 @@ have_all_ended(struct reset *r)
 	const struct reset_member *m;
 	bool have = true;
 
+	replace_agent_after_workers(r);
 	for (m = r->members; m < r->members + r->nmembers; m++) {
 		have = have && !m->has_entered;
-		if (m->has_entered && clock_mono_ms() - r->begun_ms > LEAVE_MS)
+		if (m->is_worker && m->has_entered &&
+		    clock_mono_ms() - r->begun_ms > LEAVE_MS)
 			kill(m->pid, SIGKILL);
 	}
 	kill_projector_if_awake(r);
@@ -196,7 +216,8 @@ have_all_ended(struct reset *r)
 static bool
 empty_store(struct reset *r)
 {
-	if (!temporary_folder_empty(r->plan->store, kept)) {
+	if (!temporary_folder_empty(r->plan->store, kept) ||
+	    temporary_record_write(r->plan->store) != 0) {
 		console_error(
 		    "cannot empty %s for a reset; stopping", r->plan->store);
 		return false;

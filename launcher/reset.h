@@ -50,6 +50,7 @@ struct reset {
 	int listener; /* -1: the store cannot be reset */
 	enum reset_step step;
 	int64_t begun_ms;
+	bool must_replace_agent;
 	pid_t killed[3]; /* groups of the agent and the sidecars; 0: gone */
 	struct reset_member members[RESET_MAX_MEMBERS];
 	struct reset_asker askers[RESET_MAX_ASKERS];

@@ -18,6 +18,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
+#include "lib/files/temporary_record.h"
 
 #define PREFIX "/" DATA_TEMPORARY_PREFIX
 
@@ -91,6 +92,24 @@ temporary_folder_remove(const char *folder)
 	return error == ENOENT ? 0 : error;
 }
 
+/* The run lock is held until the last process of the node has ended. */
+static void
+remove_if_abandoned(const char *folder)
+{
+	char *doomed;
+	int record;
+
+	if (!run_lock_is_abandoned(
+		arena_printf("%s/" DATA_RUN_FOLDER, folder)) ||
+	    (record = temporary_record_seize(folder)) < 0)
+		return;
+	/* Renamed first, so that a node that starts there now fails. */
+	doomed = arena_printf("%s" DATA_REMOVED_SUFFIX, folder);
+	if (disposal_replace(folder, doomed, PERMIT_NONE) == 0)
+		remove_tree(0, doomed);
+	close(record);
+}
+
 static void
 remove_abandoned(const char *parent)
 {
@@ -103,10 +122,8 @@ remove_abandoned(const char *parent)
 		return;
 	for (path = found.gl_pathv; *path != NULL; path++)
 		if (lstat(*path, &st) == 0 && S_ISDIR(st.st_mode) &&
-		    st.st_uid == geteuid() &&
-		    run_lock_is_abandoned(
-			arena_printf("%s/" DATA_RUN_FOLDER, *path)))
-			remove_tree(0, *path);
+		    st.st_uid == geteuid())
+			remove_if_abandoned(*path);
 	globfree(&found);
 }
 

@@ -9,8 +9,9 @@
 
 /*
  * In $TMPDIR or /tmp; with a read-only root, in /dev/shm.  First removes the
- * stores that this user's killed nodes have left there.  Dies if it cannot.  A
- * parent is skipped if the path would exceed max_length bytes there.
+ * stores that this user's killed nodes have left there, if their records say so
+ * (lib/files/temporary_record.h).  Dies if it cannot.  A parent is skipped if
+ * the path would exceed max_length bytes there.
  */
 const char *temporary_folder_make(size_t max_length);
 

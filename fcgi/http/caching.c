@@ -7,7 +7,10 @@
 #include "fcgi/server/server.h"
 #include "lib/array_size.h"
 #include "lib/config/conf.h"
+#include "lib/files/temporary_record.h"
 #include "store/read/stream.h"
+
+#define REVALIDATE "max-age=0, no-cache, must-revalidate"
 
 /* The request headers on which an answer from a stream depends. */
 #define VARY_LINKS                                            \
@@ -22,6 +25,15 @@
 	", ES-LongPoll, Kurrent-LongPoll, ES-MinimumPosition, " \
 	"Kurrent-MinimumPosition, ES-RequireMaster, "           \
 	"ES-RequiresMaster, ES-RequireLeader, Kurrent-RequireLeader"
+
+/* Of a temporary store, whose URLs will soon show other events; otherwise 0. */
+static uint32_t temporary_id;
+
+void
+caching_init(const char *data)
+{
+	temporary_id = temporary_record_id(data);
+}
 
 bool
 caching_may_be_public(const struct request *r)
@@ -51,12 +63,15 @@ add_max_age(struct request *r, const struct stream *s, int64_t seconds)
 	const int64_t longest = r->server->conf->http_cache_seconds;
 	struct buf *h = &r->reply.headers;
 
-	buf_add_str(h, "Cache-Control: max-age=");
-	buf_add_int(h, seconds < longest ? seconds : longest);
-	if (longest == 0)
-		buf_add_str(h, ", no-cache, must-revalidate");
-	else
+	if (temporary_id != 0) {
+		buf_add_str(h, "Cache-Control: no-store");
+	} else if (longest == 0) {
+		buf_add_str(h, "Cache-Control: " REVALIDATE);
+	} else {
+		buf_add_str(h, "Cache-Control: max-age=");
+		buf_add_int(h, seconds < longest ? seconds : longest);
 		buf_add_str(h, is_public(r, s) ? ", public" : ", private");
+	}
 	buf_add_str(h, "\r\nVary: " VARY_LINKS);
 	buf_add_str(h, vary_reader(r, s));
 }
@@ -73,8 +88,9 @@ add_never(struct request *r, const char *vary, const char *vary_more)
 {
 	struct buf *h = &r->reply.headers;
 
-	buf_add_str(
-	    h, "Cache-Control: max-age=0, no-cache, must-revalidate\r\nVary: ");
+	buf_add_str(h, "Cache-Control: ");
+	buf_add_str(h, temporary_id != 0 ? "no-store" : REVALIDATE);
+	buf_add_str(h, "\r\nVary: ");
 	buf_add_str(h, vary);
 	buf_add_str(h, vary_more);
 	buf_add_str(h, "\r\n");
@@ -119,7 +135,7 @@ mix_if_erased(struct etag *tag, const struct event *ev)
 struct etag
 caching_tag(struct request *r, int64_t position, int64_t hidden)
 {
-	struct etag tag = {.position = position};
+	struct etag tag = {.position = position, .view = temporary_id};
 	const struct entry *e;
 	size_t i, n = page_count(r->page);
 

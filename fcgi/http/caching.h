@@ -14,6 +14,12 @@
 struct request;
 struct stream;
 
+/*
+ * Call it before there are threads.  No cache may keep a temporary store's
+ * events, and its ETags are not those of any other store.
+ */
+void caching_init(const char *data);
+
 /* False if the node requires sign-in: a shared cache would serve anybody. */
 bool caching_may_be_public(const struct request *);
 

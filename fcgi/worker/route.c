@@ -156,6 +156,13 @@ check_enabled(struct request *r, const struct route *to)
 		   path_of(to), enabling_setting(slice_str(path_of(to))));
 }
 
+bool
+route_is_reset(const struct route *to)
+{
+	return to->resource != NULL &&
+	       strcmp(to->resource->path, "/admin/reset") == 0;
+}
+
 static bool
 needs_sign_in(const struct conf *c, enum route_callers callers)
 {
@@ -204,6 +211,8 @@ check_anonymous(struct request *r, const struct route *to)
 {
 	if (identity_is_signed_in(r->who) ||
 	    !needs_sign_in(r->server->conf, r->callers) ||
+	    (r->server->reset_right == RESET_BY_ANYBODY &&
+		route_is_reset(to)) ||
 	    (identity_is_barred(r->who) && r->callers == CALLERS_MONITORS) ||
 	    slice_is(request_header(r, HEADER_METHOD), "OPTIONS"))
 		return true;

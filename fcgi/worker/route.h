@@ -37,4 +37,6 @@ void route_request(struct request *, const struct route *);
  */
 void route_end(struct request *);
 
+bool route_is_reset(const struct route *);
+
 #endif

@@ -28,6 +28,7 @@
 #include "lib/logging/log.h"
 #include "lib/thread.h"
 #include "store/process/bucket_turns.h"
+#include "store/process/ipc/reset_gate.h"
 #include "store/process/store.h"
 
 #define MAX_QUEUED_US (THREAD_POOL_TIMEOUT_MS * INT64_C(1000))
@@ -96,10 +97,14 @@ receive(struct thread *t, struct request *r)
 	struct request *other;
 	struct route to = route_begin(r);
 
+	if (!route_is_reset(&to))
+		reset_gate_settle(r->fcgx.ipcFd);
 	if (will_wait(r->server, to.method))
 		turns_give(t->pool->turns, &t->turn);
 	served = r;
 	route_request(r, &to);
+	if (route_is_reset(&to))
+		reset_gate_settle(r->fcgx.ipcFd);
 	if (r->state == REQUEST_WRITING && (other = pending_execute(r)) != NULL)
 		return other;
 	if (r->state != REQUEST_WAITING)
@@ -116,6 +121,7 @@ reject_request(struct request *r)
 {
 	const struct open_files *files = &r->server->files;
 
+	reset_gate_settle(r->fcgx.ipcFd);
 	route_begin(r);
 	fail_because(r, ERR_BUSY,
 	    "Too many requests are queued. Nothing was done; it is safe to "

@@ -14,6 +14,7 @@
 
 #include "fcgi/auth/auth.h"
 #include "fcgi/auth/tokens/tokens.h"
+#include "fcgi/http/caching.h"
 #include "fcgi/server/fastcgi/connections.h"
 #include "fcgi/server/fastcgi/front_trust.h"
 #include "fcgi/server/limits/open_files.h"
@@ -474,6 +475,7 @@ worker_run(const struct conf *conf, int listen_fd)
 	    .arg = w.server.writes};
 	enum err e;
 
+	caching_init(conf->data);
 	if ((e = store_open(&w.server.store, &o)) != ERR_OK) {
 		pending_writes_free(&w.server.writes);
 		return e;

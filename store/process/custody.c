@@ -16,6 +16,7 @@
 #include "lib/files/files.h"
 #include "lib/files/lease.h"
 #include "lib/files/lease_guard.h"
+#include "lib/files/temporary_record.h"
 #include "lib/logging/log.h"
 #include "store/process/custody.h"
 #include "store/process/watchdog.h"
@@ -141,8 +142,11 @@ custody_close(struct custody **cp)
 enum err
 custody_claim(struct custody *c)
 {
-	enum err e = try_lock(c->agent_fd, F_WRLCK, BYTE_ALIVE, 1);
+	enum err e;
 
+	if ((errno = temporary_record_end(c->dir)) != 0)
+		return ERR_IO;
+	e = try_lock(c->agent_fd, F_WRLCK, BYTE_ALIVE, 1);
 	if (e == ERR_OK && c->lease == NULL &&
 	    (e = lease_hold(&c->lease, c->dir)) != ERR_OK)
 		unlock(c->agent_fd, BYTE_ALIVE, 1);

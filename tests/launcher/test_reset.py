@@ -64,6 +64,18 @@ def test_events_and_all_that_was_said_about_them_are_gone(node: Temporary) -> No
     assert [node.append(stream, {}).status for stream in ("deleted", "closed")] == [201, 201]
 
 
+def test_no_cache_shows_the_events_of_a_former_store(node: Temporary) -> None:
+    former: dict[str, str] = {}
+    for _ in range(2):
+        write(node, "cached", [event()])
+        assert get(node, path("cached", 0), JSON).headers["cache-control"] == "no-store"
+        feed = node.request("GET", path("cached"), headers={"Accept": JSON, **former})
+        assert (feed.status, feed.headers["cache-control"]) == (200, "no-store")
+        former = {"If-None-Match": feed.headers["etag"]}
+        assert {node.request("GET", path("cached"), headers={"Accept": JSON, **former}).status for _ in range(8)} == {304}
+        reset(node)
+
+
 def test_accounts_are_the_default_ones_again(node: Temporary) -> None:
     login, _ = users.make_user(node, "$admins")
     assert users.knows(node, login, "pass")
@@ -146,11 +158,11 @@ def test_a_connector_is_gone_and_its_name_is_free(node: Temporary) -> None:
             reset(node)
 
 
-def test_resets_that_overlap_leave_a_store_that_serves(node: Temporary) -> None:
-    with concurrent.futures.ThreadPoolExecutor(4) as pool:
-        statuses = list(pool.map(lambda _: ask(node), range(12)))
-    assert 204 in statuses
-    reset(node)
+@pytest.mark.parametrize("who", [None, ADMIN])
+def test_resets_that_overlap_all_succeed(node: Temporary, who: dict | None) -> None:
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        statuses = list(pool.map(lambda _: ask(node, who), range(24)))
+    assert set(statuses) == {204}
     assert node.append("orders", {}).status == 201
 
 
@@ -168,6 +180,11 @@ def test_only_administrators_reset_a_node_that_is_not_insecure(tmp_path: pathlib
     with Temporary(tmp_path / "tmp", *QUIET).ready() as node:
         _, operator = users.make_user(node, "$ops")
         assert [ask(node, who) for who in (None, operator, ADMIN)] == [401, 401, 204]
+
+
+def test_an_insecure_node_resets_for_anybody_even_if_sign_in_is_required(tmp_path: pathlib.Path) -> None:
+    with Temporary(tmp_path / "tmp", "--insecure", "--set", 'sign_in="required"', *QUIET).ready() as node:
+        assert [ask(node, who) for who in ({"Origin": "https://elsewhere.example"}, None)] == [401, 204]
 
 
 def test_memdb_is_temporary_unless_it_has_a_backup(tmp_path: pathlib.Path) -> None:

@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import sys
@@ -90,6 +91,22 @@ def test_no_process_outlives_rill_and_the_next_start_removes_its_folder(folder: 
     wait_until(lambda: not processes_of(folder), STOP_SECONDS, "its processes end")
     with Temporary(folder, *QUIET).ready() as node:
         assert list(folder.iterdir()) == [node.data]
+
+
+def test_a_killed_nodes_folder_stays_once_it_is_copied_moved_or_used(folder: pathlib.Path) -> None:
+    with contextlib.ExitStack() as stack:
+        nodes = [stack.enter_context(Temporary(folder, *QUIET)) for _ in range(4)]
+        for node in [node.ready() for node in nodes]:
+            node.stop(signal.SIGKILL)
+    wait_until(lambda: not processes_of(folder), STOP_SECONDS, "their processes end")
+    served, verified, moved, replaced = (node.data for node in nodes)
+    moved = moved.rename(folder / "rill-temporary.backup")
+    shutil.copytree(replaced.rename(folder.parent / "original"), replaced, ignore=shutil.ignore_patterns("*.socket*"))
+    rillctl(verified / "run/rill.json", "verify")
+    with Temporary(folder, *QUIET, store=str(served)).ready() as lasting:
+        assert lasting.append("real", {}).status == 201
+    with Temporary(folder, *QUIET).ready() as node:
+        assert set(folder.iterdir()) == {served, verified, moved, replaced, node.data}
 
 
 @pytest.mark.parametrize("flags, cause", [

@@ -20,6 +20,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/logging/log.h"
+#include "store/process/ipc/reset_gate.h"
 
 #define ACCEPT_FAILED_MS 10
 
@@ -201,11 +202,11 @@ connections_keep(struct connections *c, int fd)
 static int
 accept_one(struct connections *c)
 {
-	int fd = accept4(c->listen_fd, NULL, NULL, SOCK_CLOEXEC);
+	int fd = reset_gate_accept(c->listen_fd);
 
 	if (fd < 0 && errno != EAGAIN && errno != EINTR &&
 	    errno != ECONNABORTED)
-		/* No descriptor left for now. */
+		/* No descriptor left for now, or the worker is leaving. */
 		clock_sleep_ms(ACCEPT_FAILED_MS);
 	return fd;
 }
@@ -244,6 +245,7 @@ leave_silent(struct connections *c, int fd)
 	struct connection spoken = {.fd = fd};
 
 	if (n > 0 && muxes_are_wanted(slice(said, (size_t)n))) {
+		reset_gate_settle(fd);
 		muxes_add(c->muxes, fd);
 		return none;
 	}
@@ -253,10 +255,12 @@ leave_silent(struct connections *c, int fd)
 		explicit_bzero(said, (size_t)n); /* there may be a password */
 		return spoken;
 	}
-	if (n < 0 && errno == EAGAIN)
+	if (n < 0 && errno == EAGAIN) {
 		keep_fd(c, fd, true);
-	else
+	} else {
+		reset_gate_settle(fd);
 		close(fd);
+	}
 	return none;
 }
 

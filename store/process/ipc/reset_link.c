@@ -11,6 +11,7 @@
 #include "lib/logging/log.h"
 #include "lib/net/node_socket.h"
 #include "lib/thread.h"
+#include "store/process/ipc/reset_gate.h"
 #include "store/process/ipc/reset_link.h"
 
 /* 0: the connection has ended. */
@@ -53,8 +54,10 @@ reset_link_join(const char *data)
 static void *
 exit_when_told(void *fd)
 {
-	if (receive_word((int)(intptr_t)fd) == RESET_LEAVE)
+	if (receive_word((int)(intptr_t)fd) == RESET_LEAVE) {
+		reset_gate_shut();
 		_exit(RESET_EXIT_STATUS);
+	}
 	return NULL;
 }
 
@@ -67,6 +70,7 @@ reset_link_join_as_worker(const char *data)
 
 	if (right == RESET_BY_NOBODY)
 		return right;
+	reset_gate_arm();
 	error = thread_create(
 	    &thread, "reset", exit_when_told, (void *)(intptr_t)fd);
 	if (error != 0) {
@@ -86,7 +90,11 @@ reset_link_ask(const char *data, int client, struct slice reply)
 	if (fd < 0)
 		return;
 	if (unix_socket_send_fd(fd, RESET_ASK, client) &&
-	    unix_socket_send(fd, reply) && shutdown(fd, SHUT_WR) == 0)
+	    unix_socket_send(fd, reply) && shutdown(fd, SHUT_WR) == 0 &&
+	    receive_word(fd) == RESET_ASK) {
+		/* rill has checked who asks, and echoed the word. */
+		reset_gate_settle(client);
 		receive_word(fd);
+	}
 	close(fd);
 }
