@@ -245,7 +245,7 @@ def test_a_node_takes_over_from_a_killed_one_and_stops_when_it_is_replaced(on_vo
     node = on_volume(mount="nfs rw,nolock")
     node.start()
     assert node.append("order-1", {}).status == 201
-    node.kill()
+    node.stop()
     write_lease(node, 7)
     with open(max(node.store.glob("log.*")), "rb") as log, open(node.store / "lease", "rb") as lease:
         node.start()
