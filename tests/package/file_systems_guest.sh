@@ -9,7 +9,7 @@ share=$(dirname "$0")
 all_kinds='9p nfs nfs-nolock 9p-uncached virtiofs cifs vfat xfs btrfs ext4 tmpfs overlay
     9p-mapped nfs3-nolock cifs-nobrl'
 events=20
-patience=300 # seconds; the processor is emulated
+patience=1200 # seconds; the processor is emulated
 
 serve_nfs() {
     mkdir -p /srv/nfs/"$kind"
@@ -126,7 +126,7 @@ refuses_second_machine() {
 try_kind() {
     local restarted=/srv/volume
     mount_volume /srv/volume && start_node node /srv/volume 2113 || return
-    findmnt -n -o FSTYPE,FS-OPTIONS /srv/volume
+    findmnt -n --raw -o FSTYPE,FS-OPTIONS /srv/volume
     if [[ $kind == 9p-uncached ]]; then
         claim "it is refused" not await_node node 2113 &&
             claim "it names what is missing" has_logged node 'lacks shared writable mappings'
