@@ -40,7 +40,7 @@ def append_mib(node, stream, count):
 
 def await_events(node, stream, ids):
     """The stream has these at the node, and no others."""
-    wait_until(lambda: stored_ids(node, stream) == ids, START_SECONDS,
+    wait_until(lambda: stored_ids(node, stream, may_be_opening=True) == ids, START_SECONDS,
                f"{node.base} has the {len(ids)} events of {stream}")
 
 

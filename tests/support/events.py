@@ -120,11 +120,13 @@ def links(feed):
     return {each["relation"]: each["uri"] for each in feed["links"]}
 
 
-def stored_ids(node, stream):
+def stored_ids(node, stream, may_be_opening=False):
     """The ids of a stream's events in order, read with a full page."""
     page = get(node, path(stream, 0, "forward", 4096) + "?embed=rich")
     if page.status == 404:
         return []
+    if page.status == 503 and may_be_opening:
+        return None
     return [entry["eventId"] for entry in reversed(page.json()["entries"])]
 
 
