@@ -36,8 +36,8 @@ mount_volume() { # FOLDER
     nfs) serve_nfs && "${nfs[@]}" vers=4.1,nosharecache ;;
     nfs-nolock) serve_nfs && "${nfs[@]}" vers=4.1,nosharecache,nolock ;;
     nfs3-nolock) serve_nfs && mount -t nfs -o vers=3,nosharecache,nolock "127.0.0.1:/srv/nfs/$kind" "$1" ;;
-    cifs) serve_smb && "${smb[@]}" guest,nosharesock ;;
-    cifs-nobrl) serve_smb && "${smb[@]}" guest,nosharesock,nobrl ;;
+    cifs) serve_smb && "${smb[@]}" guest,noperm,nosharesock ;;
+    cifs-nobrl) serve_smb && "${smb[@]}" guest,noperm,nosharesock,nobrl ;;
     tmpfs) mount -t tmpfs tmpfs "$1" ;;
     overlay)
         mkdir -p /srv/{lower,upper,work}
@@ -119,12 +119,18 @@ verify_from_second_container() {
 }
 
 refuses_second_machine() {
-    mount_volume /srv/second && start_node second /srv/second 2114 &&
-        not await_node second 2114 && has_logged second another
+    start_node second /srv/second 2114 && not await_node second 2114 && has_logged second another
+}
+
+# Not by the options: NFS 4 ignores nolock.
+has_local_locks() {
+    [[ -n $second ]] && flock /srv/volume/tried flock --nonblock "$second/tried" true
 }
 
 try_kind() {
-    local restarted=/srv/volume
+    local restarted=/srv/volume second=
+    [[ $kind != nfs* && $kind != cifs* ]] || second=/srv/second
+    [[ -z $second ]] || mount_volume "$second" || return
     mount_volume /srv/volume && start_node node /srv/volume 2113 || return
     findmnt -n --raw -o FSTYPE,FS-OPTIONS /srv/volume
     if [[ $kind == 9p-uncached ]]; then
@@ -135,14 +141,14 @@ try_kind() {
     claim "it starts" await_node node 2113 && claim "it takes appends" append_events || return
     echo "sockets: $(cat /srv/volume/sockets 2>/dev/null || echo in the volume)"
     claim "a second container" verify_from_second_container || return
-    if [[ $kind == *-no* ]]; then
+    if has_local_locks; then
         claim "local locks are a problem" shows_local_locks || return
     else
         claim "locks are no problem" not shows_local_locks || return
     fi
-    if [[ $kind == nfs* || $kind == cifs* ]]; then
+    if [[ -n $second ]]; then
         claim "a second machine is refused" refuses_second_machine || return
-        restarted=/srv/second
+        restarted=$second
     fi
     podman kill node >/dev/null && within "$patience" has_ended node && start_node node "$restarted" 2113 &&
         claim "it starts after a kill, in $restarted" await_node node 2113 &&
