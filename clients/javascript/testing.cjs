@@ -16,6 +16,7 @@ const { spawn } = require("node:child_process");
 const { randomUUID } = require("node:crypto");
 const fs = require("node:fs");
 const http = require("node:http");
+const https = require("node:https");
 const os = require("node:os");
 const path = require("node:path");
 // Not the global ones, which tests replace with fake timers.
@@ -23,9 +24,10 @@ const { clearTimeout, setTimeout } = require("node:timers");
 
 const BUNDLED = path.join(__dirname, "../../server/bin/rill");
 const READY_FD = 3;
-// On loopback, --insecure alone would leave HTTP under access control.
-const OPTIONS = ["--temporary", "--port", "0", "--insecure", "--set", "sign_in=off", "--tcp", "off",
+const OPTIONS = ["--temporary", "--port", "0", "--tcp", "off",
   "--ready-fd", `${READY_FD}`, "--parent", `${process.pid}`];
+// On loopback, --insecure alone would leave HTTP under access control.
+const FULL_ACCESS = ["--insecure", "--set", "sign_in=off"];
 // These are meant for the application, or for a real server. rill would take KurrentDB's as
 // settings, and the projector would run with the tests' loaders, debugger and coverage. It may
 // need the certificates, though, to reach a node with TLS.
@@ -55,6 +57,10 @@ const NOT_INHERITED = /^((KURRENTDB|EVENTSTORE)[_:]|NODE_(?!EXTRA_CA_CERTS$))/i;
  * Jest does. The program is $RILL_PROGRAM, or else the one in this package, or else `rill` on the
  * PATH.
  *
+ * Every client has full access, unless "--dev" is among the options. Then the store requires TLS
+ * and sign-in. connectionString names its authority and signs in as admin. So does reset(), which
+ * fails if a test has changed admin's password, or while wrong ones have admin throttled.
+ *
  * @param {object} [settings]
  * @param {string[]} [settings.options] Further arguments of rill, such as ["--tcp", "0"].
  * @param {number} [settings.timeout] The milliseconds that the start, a reset or the stop may take.
@@ -63,7 +69,7 @@ const NOT_INHERITED = /^((KURRENTDB|EVENTSTORE)[_:]|NODE_(?!EXTRA_CA_CERTS$))/i;
 async function startStore({ options = [], timeout = 60_000 } = {}) {
   const node = new Node(findProgram(), options, timeout);
   const ready = await node.ready();
-  return { ...ready, reset: () => node.reset(ready.url), log: () => node.log.read(), stop: () => node.stop() };
+  return { ...ready, reset: () => node.reset(ready), log: () => node.log.read(), stop: () => node.stop() };
 }
 
 function findProgram() {
@@ -123,8 +129,9 @@ class Node {
     this.#timeout = timeout;
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name)));
     env.NODE_V8_COVERAGE = undefined; // If it is merely absent, spawn() puts it back.
+    const access = options.includes("--dev") ? [] : FULL_ACCESS;
     // Detached, so that it outlives a kill of the runner's process group, and removes its files.
-    this.#child = spawn(program, [...OPTIONS, ...options],
+    this.#child = spawn(program, [...OPTIONS, ...access, ...options],
       { env, detached: true, stdio: ["ignore", this.log.fd, this.log.fd, "pipe"] });
     // While somebody waits for it, the timer of #inTime() keeps this process alive.
     this.#child.unref();
@@ -154,14 +161,14 @@ class Node {
     throw this.#error(`did not start (${await this.#end})`);
   }
 
-  /** @param {string} url */
-  async reset(url) {
+  /** @param {{url: string, connectionString: string}} store */
+  async reset({ url, connectionString }) {
     // By now another test's store may have the port.
     if (this.#child.exitCode !== null || this.#child.signalCode !== null) {
       throw this.#error("cannot be reset, because it has stopped");
     }
     this.log.skipToEnd();
-    const { status, text } = await post(`${url}/admin/reset`, this.#timeout).catch((error) => {
+    const { status, text } = await post(`${url}/admin/reset`, connectionString, this.#timeout).catch((error) => {
       throw this.#error(`did not answer the reset: ${error.message}`);
     });
     if (status !== 204) throw this.#error(`refused the reset with status ${status}: ${text.trim()}`);
@@ -198,12 +205,17 @@ class Node {
 /**
  * Not by fetch(), which tests often replace, and which Jest's jsdom lacks.
  *
- * @param {string} url @param {number} timeout
+ * @param {string} url
+ * @param {string} connectionString With TLS, it has the login and the authority to trust.
+ * @param {number} timeout
  * @returns {Promise<{status: number | undefined, text: string}>}
  */
-function post(url, timeout) {
+function post(url, connectionString, timeout) {
   return new Promise((resolve, reject) => {
-    const request = http.request(url, { method: "POST", agent: false, timeout }, (response) => {
+    const auth = /^kurrentdb:\/\/([^?]*)@/.exec(connectionString)?.[1];
+    const authority = /&tlsCaFile=(.*)/.exec(connectionString)?.[1];
+    const settings = { method: "POST", agent: false, timeout, auth, ca: authority && fs.readFileSync(authority) };
+    const request = (url.startsWith("https:") ? https : http).request(url, settings, (response) => {
       let text = "";
       response.setEncoding("utf8").on("data", (part) => (text += part));
       response.on("error", reject).on("end", () => resolve({ status: response.statusCode, text }));

@@ -60,6 +60,10 @@ export type TemporaryStore = {
  * Jest does. The program is $RILL_PROGRAM, or else the one in this package, or else `rill` on the
  * PATH.
  *
+ * Every client has full access, unless "--dev" is among the options. Then the store requires TLS
+ * and sign-in. connectionString names its authority and signs in as admin. So does reset(), which
+ * fails if a test has changed admin's password, or while wrong ones have admin throttled.
+ *
  * @param {object} [settings]
  * @param {string[]} [settings.options] Further arguments of rill, such as ["--tcp", "0"].
  * @param {number} [settings.timeout] The milliseconds that the start, a reset or the stop may take.

@@ -14,6 +14,7 @@ With pytest, ask for the fixture `rill_store` instead.
 
 from __future__ import annotations
 
+import base64
 import contextlib
 import http.client
 import json
@@ -22,6 +23,7 @@ import pathlib
 import re
 import shutil
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -29,8 +31,9 @@ from typing import Any
 from urllib.parse import urlsplit
 
 _BUNDLED = pathlib.Path(__file__).parent.parent / "rill_server/bin/rill"
+_OPTIONS = ["--temporary", "--port", "0", "--tcp", "off"]
 # On loopback, --insecure alone would leave HTTP under access control.
-_OPTIONS = ["--temporary", "--port", "0", "--insecure", "--set", "sign_in=off", "--tcp", "off"]
+_FULL_ACCESS = ["--insecure", "--set", "sign_in=off"]
 # These are meant for the application, or for a real server. rill would take KurrentDB's as
 # settings, and the projector would run with the tests' loaders, debugger and coverage. It may
 # need the certificates, though, to reach a node with TLS.
@@ -46,6 +49,10 @@ class TemporaryStore:
 
     `options` are further arguments of rill, such as "--tcp", "0". `timeout` is the number of
     seconds that the start, a reset or the stop may take.
+
+    Every client has full access, unless "--dev" is among the options. Then the store requires TLS
+    and sign-in. connection_string names its authority and signs in as admin. So does reset(), which
+    fails if a test has changed admin's password, or while wrong ones have admin throttled.
 
     The store and its files go with stop(), or with this process, however that ends. The
     program is $RILL_PROGRAM, or else the one in this package, or else `rill` on the PATH.
@@ -95,15 +102,15 @@ class TemporaryStore:
         if self._process.poll() is not None:
             raise self._error("cannot be reset, because it has stopped")
         self._log_start = os.fstat(self._log_file.fileno()).st_size
-        connection = http.client.HTTPConnection(urlsplit(self.url).netloc, timeout=self._timeout)
+        login = urlsplit(self.connection_string).netloc.rpartition("@")[0]
+        headers = {"Authorization": f"Basic {base64.b64encode(login.encode()).decode()}"} if login else {}
         try:
-            connection.request("POST", "/admin/reset")
-            response = connection.getresponse()
-            text = response.read().decode(errors="replace").strip()
+            with contextlib.closing(self._connect()) as connection:
+                connection.request("POST", "/admin/reset", headers=headers)
+                response = connection.getresponse()
+                text = response.read().decode(errors="replace").strip()
         except (OSError, http.client.HTTPException) as error:
             raise self._error(f"did not answer the reset: {error}") from None
-        finally:
-            connection.close()
         if response.status != 204:
             raise self._error(f"refused the reset with status {response.status}: {text}")
 
@@ -123,10 +130,19 @@ class TemporaryStore:
         if not was_orderly:
             raise self._error(f"did not stop within {self._timeout:g} s, and was killed")
 
+    def _connect(self) -> http.client.HTTPConnection:
+        url = urlsplit(self.url)
+        if url.scheme == "http":
+            return http.client.HTTPConnection(url.netloc, timeout=self._timeout)
+        authority = self.connection_string.partition("&tlsCaFile=")[2] or None
+        return http.client.HTTPSConnection(url.netloc, timeout=self._timeout,
+                                           context=ssl.create_default_context(cafile=authority))
+
     def _spawn(self, options: tuple[str, ...]) -> socket.socket:
         """Returns the socket on which the node will say that it is ready."""
         ours, theirs = socket.socketpair()
-        command = [self._program, *_OPTIONS, "--ready-fd", str(theirs.fileno()),
+        access = [] if "--dev" in options else _FULL_ACCESS
+        command = [self._program, *_OPTIONS, *access, "--ready-fd", str(theirs.fileno()),
                    "--parent", str(os.getpid()), *options]
         environment = {name: value for name, value in os.environ.items()
                        if not _NOT_INHERITED.match(name)}

@@ -16,6 +16,7 @@ import pytest
 import wheel_backend
 
 from node import BUILD, SOURCE, STOP_SECONDS, read_proc, wait_until
+from skips import machine_cannot
 
 RILL = BUILD / "launcher/rill"
 SECONDS = 120
@@ -180,6 +181,37 @@ def test_http_needs_no_account_unless_the_options_say_so(project: Project, langu
                   "web.request('GET', '/streams/%24all'); print(web.getresponse().status)",
         "javascript": "console.log(`${(await fetch(`${store.url}/streams/%24all`)).status}`);"}[language]), *options)
     assert done.stdout.split()[-1:] == [status], done.stderr
+
+
+def test_access_rights_hold_for_kurrentdbs_clients_across_a_reset(project: Project, language: str) -> None:
+    client = SOURCE / {"python": ".clients/python/kurrentdbclient",
+                       "javascript": "tests/clients/node/node_modules/@kurrent"}[language]
+    if not client.exists():
+        machine_cannot("run tests/clients/install.sh")
+    (project.folder / "node_modules" / client.name).symlink_to(client)
+    done = project.run(*project.script(language, BEGINNINGS[language] + {"python": """
+from kurrentdbclient import KurrentDBClient, NewEvent, StreamState
+for login in ["admin:changeit@", "ops:changeit@"] * 2:
+    with KurrentDBClient(store.connection_string.replace("admin:changeit@", login)) as client:
+        try:
+            client.append_to_stream("$secret", events=NewEvent("told", b"{}"), current_version=StreamState.NO_STREAM)
+            print("allowed")
+        except Exception as error:
+            print(type(error).__name__)
+    if login.startswith("ops"):
+        store.reset()
+""", "javascript": """
+import { jsonEvent, KurrentDBClient, NO_STREAM } from "@kurrent/kurrentdb-client";
+for (const login of Array(2).fill(["admin:changeit@", "ops:changeit@"]).flat()) {
+  const client = KurrentDBClient.connectionString(store.connectionString.replace("admin:changeit@", login));
+  console.log(await client.appendToStream("$secret", jsonEvent({ type: "told", data: {} }), { streamState: NO_STREAM })
+    .then(() => "allowed", (error) => error.constructor.name));
+  await client.dispose();
+  if (login.startsWith("ops")) await store.reset();
+}
+"""}[language]), "--dev", PYTHONPATH=f"{project.environment['PYTHONPATH']}:{client}")
+    assert done.returncode == 0, done.stderr
+    assert done.stdout.splitlines()[1:] == ["allowed", "AccessDeniedError"] * 2
 
 
 def test_the_manuals_curl_command_resets_the_store(project: Project, program: Callable[[str], str]) -> None:
