@@ -17,6 +17,7 @@
 #include "lib/files/lease.h"
 #include "lib/files/lease_guard.h"
 #include "lib/files/mount.h"
+#include "lib/logging/log.h"
 #include "lib/thread_loop.h"
 
 #define RENEW_MS  500
@@ -98,6 +99,12 @@ static bool
 is_foreign(struct record r, const char *machine)
 {
 	return *r.text != '\0' && memcmp(r.text, machine, MACHINE_BYTES) != 0;
+}
+
+static bool
+is_held_by_another(struct record r, const char *machine)
+{
+	return is_foreign(r, machine) && strstr(r.text, RELEASED) == NULL;
 }
 
 /* state NULL: a number that differs from the last. */
@@ -187,6 +194,12 @@ acquire(const char *dir, const char *machine)
 	const struct record first = read_record(dir);
 	enum holder holder;
 
+	if (is_held_by_another(first, machine))
+		log_warn("lease",
+		    "%s was not released by another machine, an earlier boot "
+		    "or another mount; waiting up to %d s to see whether its "
+		    "node still runs",
+		    dir, EXPIRY_MS / 1000);
 	if (memcmp(first.text, machine, MACHINE_BYTES) != 0) {
 		holder = watch_holder(dir, &first, EXPIRY_MS);
 		if (holder == HOLDER_ALIVE)
@@ -218,6 +231,25 @@ has_agent(const char *dir)
 	return has;
 }
 
+/* What lease_acquire() wrote. */
+static struct {
+	char *dir;
+	struct record record;
+	pid_t pid;
+} acquired;
+
+/* For atexit(3).  Whoever has held the lease since has changed the record. */
+static void
+release_unused(void)
+{
+	const struct record now = read_record(acquired.dir);
+
+	if (acquired.pid == getpid() &&
+	    strcmp(now.text, acquired.record.text) == 0 &&
+	    !has_agent(acquired.dir))
+		update_own(acquired.dir, now.text, RELEASED);
+}
+
 /*
  * A frozen agent whose lock shows here either keeps us out anyway, or is this
  * machine's and was replaced: it must not wake to find the lease its own again.
@@ -226,12 +258,23 @@ bool
 lease_acquire(const char *dir)
 {
 	char machine[MACHINE_BYTES + 1];
+	struct record before, after;
 
 	if (!name_machine(machine, dir))
 		return true;
-	if (is_foreign(read_record(dir), machine) && has_agent(dir))
+	before = read_record(dir);
+	if ((is_foreign(before, machine) && has_agent(dir)) ||
+	    !acquire(dir, machine))
 		return false;
-	return acquire(dir, machine);
+	after = read_record(dir);
+	if (memcmp(before.text, machine, MACHINE_BYTES) != 0 &&
+	    memcmp(after.text, machine, MACHINE_BYTES) == 0) {
+		acquired.dir = xstrdup(dir);
+		acquired.record = after;
+		acquired.pid = getpid();
+		atexit(release_unused);
+	}
+	return true;
 }
 
 void
@@ -252,7 +295,17 @@ lease_is_held_elsewhere(const char *dir)
 
 	return *first.text != '\0' && name_machine(machine, dir) &&
 	       is_foreign(first, machine) &&
-	       watch_holder(dir, &first, 4 * RENEW_MS) == HOLDER_ALIVE;
+	       ((is_held_by_another(first, machine) && has_agent(dir)) ||
+		   watch_holder(dir, &first, 4 * RENEW_MS) == HOLDER_ALIVE);
+}
+
+bool
+lease_needs_takeover(const char *dir)
+{
+	char machine[MACHINE_BYTES + 1];
+
+	return name_machine(machine, dir) &&
+	       is_held_by_another(read_record(dir), machine);
 }
 
 static void *

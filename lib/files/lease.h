@@ -28,11 +28,18 @@
 	"The node is running on another machine, or on another mount of " \
 	"its folder. Run this there."
 
+/* A format for the folder. */
+#define LEASE_NEEDS_TAKEOVER                                                   \
+	"A node on another machine, boot or mount has not released this "      \
+	"folder, and may only be paused. If it has ended for certain, remove " \
+	"%s/" DATA_LEASE " and try again."
+
 struct lease;
 
 /*
  * Make the lease this machine's, without renewing it.  This takes seconds if
- * another had it last.  False: that one is alive.
+ * another had it last.  False: that one is alive.  Call it once: exit(3)
+ * releases what it took, unless a lease_hold() has followed.
  */
 bool lease_acquire(const char *dir);
 
@@ -46,8 +53,14 @@ enum err lease_hold(struct lease **, const char *dir);
 /* For a process that works in the folder under another's lease_hold(). */
 void lease_join(const char *dir);
 
-/* Whether another machine is renewing it.  If one has died, this takes 2 s. */
+/*
+ * Whether another machine is renewing it, or has it and shows its lock here.
+ * If one has died, this takes 2 s.
+ */
 bool lease_is_held_elsewhere(const char *dir);
+
+/* Whether another machine has not released it: taking it ends a paused node. */
+bool lease_needs_takeover(const char *dir);
 
 /* In a forked child, the lease stays with the parent.  Accepts NULL inside. */
 void lease_release(struct lease **);

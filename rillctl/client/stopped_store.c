@@ -11,6 +11,7 @@
 #include "lib/alloc.h"
 #include "lib/files/aside_folder.h"
 #include "lib/files/files.h"
+#include "lib/files/lease.h"
 #include "lib/files/owner.h"
 #include "lib/spawn.h"
 #include "lib/terminal/text.h"
@@ -202,24 +203,12 @@ pipe_lone_events(const char *dir, FILE *out)
 	return e == ERR_OK && fflush(out) == 0;
 }
 
-/* The child's work.  Its exit releases the locks. */
 static bool
-pipe_folder(const char *dir, const struct conf *conf, FILE *out)
+pipe_in_custody(struct custody *custody, const char *dir,
+    const struct conf *conf, FILE *out)
 {
-	struct custody *custody;
 	enum err e;
 
-	if (files_have(dir, SET_ASIDE_EVENTS))
-		return pipe_lone_events(dir, out);
-	if (restore_is_unfinished(dir))
-		return ctl_text_fail(
-		    false, "%s: a restore did not finish", dir);
-	file_owner_adopt(dir);
-	if (custody_open(&custody, dir) != ERR_OK)
-		return ctl_text_fail(false,
-		    "%s: %s; the folder must be writable, since its store is "
-		    "recovered first",
-		    dir, strerror(errno));
 	if (custody_claim(custody) != ERR_OK)
 		return ctl_text_fail(
 		    false, "%s is in use; stop its node first", dir);
@@ -229,6 +218,31 @@ pipe_folder(const char *dir, const struct conf *conf, FILE *out)
 	return (layout2_is_in(dir) ? pipe_old_store(dir, out)
 				   : pipe_store(dir, conf, out)) &&
 	       fflush(out) == 0;
+}
+
+/* The child's work. */
+static bool
+pipe_folder(const char *dir, const struct conf *conf, FILE *out)
+{
+	struct custody *custody;
+	bool is_piped;
+
+	if (files_have(dir, SET_ASIDE_EVENTS))
+		return pipe_lone_events(dir, out);
+	if (restore_is_unfinished(dir))
+		return ctl_text_fail(
+		    false, "%s: a restore did not finish", dir);
+	if (lease_needs_takeover(dir))
+		return ctl_text_fail(false, LEASE_NEEDS_TAKEOVER, dir);
+	file_owner_adopt(dir);
+	if (custody_open(&custody, dir) != ERR_OK)
+		return ctl_text_fail(false,
+		    "%s: %s; the folder must be writable, since its store is "
+		    "recovered first",
+		    dir, strerror(errno));
+	is_piped = pipe_in_custody(custody, dir, conf, out);
+	custody_close(&custody);
+	return is_piped;
 }
 
 bool

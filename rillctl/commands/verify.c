@@ -14,6 +14,7 @@
 
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
+#include "lib/files/lease.h"
 #include "lib/shell_word.h"
 #include "lib/terminal/progress.h"
 #include "lib/terminal/text.h"
@@ -201,6 +202,9 @@ ctl_verify(const struct ctl_args *args)
 
 	if (!ctl_store_is_in_reach(conf))
 		return EX_UNAVAILABLE;
+	if (lease_needs_takeover(conf->data))
+		return ctl_text_fail(
+		    EX_UNAVAILABLE, LEASE_NEEDS_TAKEOVER, conf->data);
 	if (custody_open(&c, conf->data) != ERR_OK)
 		return ctl_text_fail(
 		    EX_NOINPUT, "%s: %s", conf->data, strerror(errno));

@@ -4,12 +4,14 @@ tests/package/file_systems.sh tries real file systems.
 """
 
 import contextlib
+import fcntl
 import itertools
 import os
 import pathlib
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 import threading
@@ -251,6 +253,7 @@ def test_a_node_takes_over_from_a_killed_one_and_stops_when_it_is_replaced(on_vo
         node.start()
         wait_until(lambda: all(os.fstat(file.fileno()).st_nlink == 0 for file in (log, lease)),
                    START_SECONDS, "the killed node's files are cut off")
+    assert "waiting up to 10 s" in node.output
     assert node.append("order-1", {}, headers={"ES-ExpectedVersion": "0"}).status == 201
     wait_until(lambda: b'rill_problem{kind="locks_local"} 1' in node.request("GET", "/metrics").body,
                START_SECONDS, "the problem shows")
@@ -297,3 +300,36 @@ def test_a_node_that_stops_gives_up_its_lease(on_volume: Callable) -> None:
     assert "released" not in (node.store / "lease").read_text()
     node.stop()
     assert "released" in (node.store / "lease").read_text()
+
+
+def test_rillctl_does_not_replace_a_node_that_may_be_paused(on_volume: Callable) -> None:
+    node = on_volume(mount="nfs rw,nolock")
+    node.start()
+    node.stop()
+    write_lease(node, 7)
+    for command in "verify", "repair":
+        done = run(*node.preload(), BUILD / "store/rillctl", "--config", node.config, command)
+        assert done.returncode != 0 and "may only be paused" in " ".join(done.stdout.split()), done.stdout
+    assert (node.store / "lease").read_text().startswith(OTHER_MACHINE)
+    (node.store / "lease").unlink()
+    assert run(*node.preload(), BUILD / "store/rillctl", "--config", node.config, "verify").returncode == 0
+
+
+def test_rillctl_knows_a_paused_node_by_its_lock(on_volume: Callable) -> None:
+    node = on_volume(mount="nfs4 rw,local_lock=none")
+    node.agent_command()
+    write_lease(node, 7)
+    with open(node.store / "agent.lock", "w") as lock:
+        fcntl.lockf(lock, fcntl.LOCK_EX)
+        done = run(*node.preload(), BUILD / "store/rillctl", "--config", node.config, "verify")
+    assert done.returncode != 0 and "running on another machine" in done.stdout, done.stdout
+
+
+def test_a_start_that_fails_gives_up_its_lease(on_volume: Callable) -> None:
+    node = on_volume(mount="nfs4 rw,local_lock=none")
+    write_lease(node, "released")
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        done = run(*node.preload(), BUILD / "launcher/rill", "--port", str(taken.getsockname()[1]), node.store)
+    assert done.returncode != 0 and "in use" in done.stdout, done.stdout
+    record = (node.store / "lease").read_text()
+    assert "released" in record and not record.startswith(OTHER_MACHINE)

@@ -12,6 +12,7 @@
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "lib/files/disposal.h"
+#include "lib/files/lease.h"
 #include "lib/shell_word.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/data_files.h"
@@ -416,6 +417,8 @@ repair_run(struct repair *r)
 	r->outcome = REPAIR_NEEDLESS;
 	r->why[0] = '\0';
 	repair_report_init(&r->report, NULL);
+	if (lease_needs_takeover(dir))
+		return repair_fail(r, ERR_TAKEN, LEASE_NEEDS_TAKEOVER, dir);
 	if (custody_open(&custody, dir) != ERR_OK)
 		return repair_fail_file(r, dir, errno);
 	if (custody_claim(custody) != ERR_OK)
