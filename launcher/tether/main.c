@@ -25,8 +25,6 @@
 /* A worker that cannot even start must not keep a processor busy. */
 #define QUICK_DEATH_MS   1500
 #define MAX_QUICK_DEATHS 20
-static const struct timespec short_pause = {.tv_nsec = 100000000},
-			     long_pause = {.tv_sec = 1};
 
 static const char usage[] =
     "usage: rill-tether\n"
@@ -99,6 +97,17 @@ run_worker(const char *path, const sigset_t *signals)
 				   : WEXITSTATUS(status);
 }
 
+static const struct timespec *
+choose_pause(int quick_deaths)
+{
+	static const struct timespec none = {0}, brief = {.tv_nsec = 100000000},
+				     second = {.tv_sec = 1};
+
+	if (quick_deaths == 0)
+		return &none;
+	return quick_deaths > MAX_QUICK_DEATHS ? &second : &brief;
+}
+
 /*
  * This process holds the socket (descriptor 0) open, so requests wait there
  * while a worker that died is replaced.  lighttpd's own restart refuses them,
@@ -132,10 +141,7 @@ keep_worker(const char *path)
 			quick_deaths = 0;
 		else if (quick_deaths <= MAX_QUICK_DEATHS)
 			quick_deaths++;
-		if (sigtimedwait(&stop, NULL,
-			quick_deaths == 0 ? &(struct timespec){0}
-			: quick_deaths > MAX_QUICK_DEATHS ? &long_pause
-							  : &short_pause) > 0)
+		if (sigtimedwait(&stop, NULL, choose_pause(quick_deaths)) > 0)
 			return EX_OK;
 	}
 }
