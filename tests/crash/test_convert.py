@@ -237,12 +237,18 @@ def test_kills_at_random_moments_lose_nothing(
 @pytest.mark.fault_run
 def test_a_kill_before_any_step_of_the_exchange_loses_nothing(
         data: pathlib.Path, original: Original) -> None:
-    """A start renames two files of its own, so each gets at least one file further."""
-    agent = Agent(data / "store")
+    """A start also renames files of its own, so a kill that came before any step comes later next time."""
+    def databases() -> set[pathlib.Path]:
+        return set((data / "store").rglob("*.db"))
+
+    agent, nth = Agent(data / "store"), 1
     for file in ("verified", "reason", "streams.db"):
         assert agent.kill_at("rename", 1, file)
-    while (data / "store/converting").exists() and agent.kill_at("rename", 4):
-        continue
+    while (data / "store/converting").exists():
+        before = databases()
+        if not agent.kill_at("rename", nth):
+            break
+        nth += databases() == before
     assert_whole(data, original.events)
 
 
