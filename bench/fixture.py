@@ -19,7 +19,9 @@ from node import BUILD
 from targets import Target
 
 START, RESET, STOP = "from the start to the first append", "a reset, and the next append", "the stop"
+FIRST_RESET = "the first of those alone"
 GOALS_MS = {START: 300, RESET: 100}
+TESTS = 10  # that one store serves
 STREAMS, EVENTS = 20, 5  # what a test leaves: so many streams, with so many events each
 
 
@@ -31,27 +33,29 @@ def install(wheel: pathlib.Path, folder: str) -> ModuleType:
     return sys.modules["rill"]
 
 
-def measure(rill: ModuleType, options: list[str]) -> dict[str, float]:
+def measure(rill: ModuleType, options: list[str]) -> dict[str, list[float]]:
     """One round, in milliseconds."""
     def begin_stream(number: int, count: int) -> None:
         with rill.Client(store.url, retry_for=0) as client:
             client.append(f"order-{number}", [rill.NewEvent("placed", {"n": n}) for n in range(count)],
                           expected_version=rill.NO_STREAM)
 
-    seconds = {}
+    seconds = collections.defaultdict(list)
     began = time.monotonic()
     with rill.testing.TemporaryStore(*options) as store:
         begin_stream(0, EVENTS)
-        seconds[START] = time.monotonic() - began
-        for number in range(1, STREAMS):
-            begin_stream(number, EVENTS)
+        seconds[START].append(time.monotonic() - began)
+        for _ in range(TESTS):
+            for number in range(1, STREAMS):
+                begin_stream(number, EVENTS)
+            began = time.monotonic()
+            store.reset()
+            begin_stream(0, EVENTS)
+            seconds[RESET].append(time.monotonic() - began)
+        seconds[FIRST_RESET] = seconds[RESET][:1]
         began = time.monotonic()
-        store.reset()
-        begin_stream(0, 1)
-        seconds[RESET] = time.monotonic() - began
-        began = time.monotonic()
-    seconds[STOP] = time.monotonic() - began
-    return {name: 1000 * value for name, value in seconds.items()}
+    seconds[STOP].append(time.monotonic() - began)
+    return {name: [1000 * value for value in values] for name, values in seconds.items()}
 
 
 def report(name: str, values: list[float]) -> bool:
@@ -82,6 +86,6 @@ def main() -> None:
         rill = install(options.wheel, folder)
         measure(rill, options.options)
         for _ in range(options.rounds):
-            for name, value in measure(rill, options.options).items():
-                times[name].append(value)
+            for name, values in measure(rill, options.options).items():
+                times[name] += values
     sys.exit(not all([report(name, values) for name, values in times.items()]))
