@@ -1,6 +1,6 @@
 #!/bin/bash
 # The part of file_systems.sh that runs in the virtual machine.  The servers of NFS and SMB run
-# there too, on loopback.
+# there too.
 set -uo pipefail
 
 share=$(dirname "$0")
@@ -8,13 +8,14 @@ share=$(dirname "$0")
 . "$share/machine.sh"
 all_kinds='9p nfs nfs-nolock 9p-uncached virtiofs cifs vfat xfs btrfs ext4 tmpfs overlay
     9p-mapped nfs3-nolock cifs-nobrl'
+server=192.0.2.1 # in this machine, which has no way out
 events=20
 patience=1200 # seconds; the processor is emulated
 
 serve_nfs() {
     mkdir -p /srv/nfs/"$kind"
     systemctl start nfs-server &&
-        exportfs -o rw,no_root_squash,no_subtree_check,fsid=0 127.0.0.1:/srv/nfs
+        exportfs -o rw,no_root_squash,no_subtree_check,fsid=0 "$server/24:/srv/nfs"
 }
 
 serve_smb() {
@@ -24,9 +25,27 @@ serve_smb() {
     systemctl start smbd
 }
 
-# With nosharecache, two mounts have their own caches and local locks, as two machines do.
+# NFS 4 takes two mounts for one client, unless they differ in network and host name.
+add_second_machine() {
+    ip netns add second
+    ip link add first type veth peer second netns second
+    ip address add "$server/24" dev first
+    ip link set first up
+    ip -n second address add 192.0.2.2/24 dev second
+    ip -n second link set second up
+}
+
+mount_as_its_machine() { # OPTION...
+    if [[ " $* " == *' /srv/second '* ]]; then
+        nsenter --net=/run/netns/second unshare --uts sh -c 'hostname second && exec mount "$@"' - "$@"
+    else
+        mount "$@"
+    fi
+}
+
 mount_volume() { # FOLDER
-    local nfs=(mount -t nfs "127.0.0.1:/$kind" "$1" -o) smb=(mount -t cifs "//127.0.0.1/data/$kind" "$1" -o)
+    local nfs=(mount_as_its_machine -t nfs "$server:/$kind" "$1" -o)
+    local smb=(mount_as_its_machine -t cifs "//$server/data/$kind" "$1" -o)
     mkdir -p "$1"
     case $kind in
     9p) mount -t 9p -o cache=mmap,msize=512000 plain "$1" ;;
@@ -35,7 +54,7 @@ mount_volume() { # FOLDER
     virtiofs) mount -t virtiofs virtiofs "$1" ;;
     nfs) serve_nfs && "${nfs[@]}" vers=4.1,nosharecache ;;
     nfs-nolock) serve_nfs && "${nfs[@]}" vers=4.1,nosharecache,nolock ;;
-    nfs3-nolock) serve_nfs && mount -t nfs -o vers=3,nosharecache,nolock "127.0.0.1:/srv/nfs/$kind" "$1" ;;
+    nfs3-nolock) serve_nfs && mount_as_its_machine -t nfs -o vers=3,nosharecache,nolock "$server:/srv/nfs/$kind" "$1" ;;
     cifs) serve_smb && "${smb[@]}" guest,noperm,nosharesock ;;
     cifs-nobrl) serve_smb && "${smb[@]}" guest,noperm,nosharesock,nobrl ;;
     tmpfs) mount -t tmpfs tmpfs "$1" ;;
@@ -122,7 +141,7 @@ refuses_second_machine() {
     start_node second /srv/second 2114 && not await_node second 2114 && has_logged second another
 }
 
-# Not by the options: NFS 4 ignores nolock.
+# Not by the options, since NFS 4 ignores nolock.
 has_local_locks() {
     [[ -n $second ]] && flock /srv/volume/tried flock --nonblock "$second/tried" true
 }
@@ -160,6 +179,7 @@ try_kind() {
 
 printf "%s\n" "[engine]" 'cgroup_manager = "cgroupfs"' 'events_logger = "none"' >/etc/containers/containers.conf
 ip link set lo up
+add_second_machine
 mkdir -p /srv/image
 mount /dev/vdb /srv/image
 echo "Linux $(uname -r), $(podman --version)"
@@ -170,6 +190,7 @@ for kind in ${kinds:-$all_kinds}; do
     try_kind || {
         failed+=" $kind"
         podman logs --tail 25 node
+        ls -lnR /srv/volume /srv/smb 2>/dev/null | head -n 30
     }
     podman rm --all --force --time 0 >/dev/null
     echo "$SECONDS s"
