@@ -10,7 +10,7 @@
 #             memory, and may hang after a fork.  So a program that fails or skips a test
 #             runs again in a virtual machine, and that result counts
 #   vm        (only if named) the unit tests in that machine, whose pages have 16 KiB
-#   nodes     test_arm64.py: the README's session, and what moves between the two kinds
+#   nodes     arm64_nodes.py: the README's session, and what moves between the two kinds
 #   released  the stores of earlier releases, if ../shared has them
 #   archive   make bundle, and the README's session from FOLDER/rill/dist
 #   shell     (only if named) a shell in which arm64 programs run
@@ -178,7 +178,7 @@ step_vm() {
 
 run_tests() { # OPTION of pytest...
     RILL_ARM64=$tree RILL_TIMEOUT_SECONDS=3600 \
-        emulated "$build/tests/pytest.sh" package/test_arm64.py "$@"
+        emulated "$build/tests/pytest.sh" package/arm64_nodes.py "$@"
 }
 
 step_nodes() {
