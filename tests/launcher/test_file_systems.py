@@ -134,6 +134,8 @@ def test_a_copy_of_the_folder_does_not_lead_to_the_original(on_volume: Callable,
 def test_rillctl_says_why_it_cannot_reach_the_sockets(on_volume: Callable) -> None:
     node = on_volume("sockets")
     node.start()
+    # An agent that is still starting would make the folder again.
+    wait_until(lambda: node.request("GET", "/health/live").status == 204, START_SECONDS, "it is live")
     runtime = node.runtime_folder()
     hidden = runtime.rename(f"{runtime}.hidden")  # as it is for a second container
     try:
