@@ -31,22 +31,19 @@ bool
 guid_parse(struct guid *g, struct slice text)
 {
 	struct guid out = {{0}};
-	size_t i, digits = 0;
-	int v;
+	size_t i, at = 0;
+	int byte;
 
 	text = unwrap(text);
 	if (text.n != GUID_TEXT_LEN && text.n != GUID_HEX_LEN)
 		return false;
-	for (i = 0; i < text.n; i++) {
-		if (text.n == GUID_TEXT_LEN && is_hyphen_place(i)) {
-			if (text.p[i] != '-')
-				return false;
-			continue;
-		}
-		if ((v = hex_value(text.p[i])) < 0)
+	for (i = 0; i < sizeof(out.b); i++, at += 2) {
+		if (text.n == GUID_TEXT_LEN && is_hyphen_place(at) &&
+		    text.p[at++] != '-')
 			return false;
-		out.b[digits / 2] = (unsigned char)(out.b[digits / 2] << 4 | v);
-		digits++;
+		if ((byte = hex_byte(text.p + at)) < 0)
+			return false;
+		out.b[i] = (unsigned char)byte;
 	}
 	*g = out;
 	return true;

@@ -6,17 +6,21 @@
 
 #include <stddef.h>
 
-/* What a digit stands for, 0 to 15, in either case; -1: it is none. */
+/*
+ * What a digit stands for, 0 to 15, in either case; -1: it is none.  It takes a
+ * table, since no processor can predict which digits of an id are letters.
+ */
 static inline int
 hex_value(char c)
 {
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	if (c >= 'a' && c <= 'f')
-		return c - 'a' + 10;
-	if (c >= 'A' && c <= 'F')
-		return c - 'A' + 10;
-	return -1;
+	/* clang-format off */
+	static const unsigned char one_more[256] = {
+	    ['0'] = 1, 2, 3, 4, 5, 6, 7, 8, 9, 10,
+	    ['A'] = 11, 12, 13, 14, 15, 16,
+	    ['a'] = 11, 12, 13, 14, 15, 16};
+	/* clang-format on */
+
+	return one_more[(unsigned char)c] - 1;
 }
 
 /* The byte that two digits stand for; -1: they are none. */
