@@ -21,14 +21,19 @@
 /* A body costs what has arrived, not the length that it declares. */
 #define STEP_BYTES ((size_t)1 << 20)
 
+/*
+ * libfcgi sets stopUnget to the start of what it has just read.  Nothing is put
+ * back here, so it can mark how far that has been wiped.
+ */
 void
 request_body_wipe(struct request *r)
 {
 	FCGX_Stream *in = r->fcgx.in;
 
-	if (in != NULL && in->stopUnget < in->rdNext)
-		explicit_bzero(
-		    in->stopUnget, (size_t)(in->rdNext - in->stopUnget));
+	if (in == NULL || in->stopUnget >= in->rdNext)
+		return;
+	explicit_bzero(in->stopUnget, (size_t)(in->rdNext - in->stopUnget));
+	in->stopUnget = in->rdNext;
 }
 
 /* Skip bytes of the body that have come; if there are none, wait for some. */
