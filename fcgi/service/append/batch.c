@@ -397,25 +397,47 @@ free_list(struct batch_append *a)
 }
 
 /*
- * Called in the writer's thread when it has finished an append.  Once that is
- * on the list it may be freed, and so may the call unless fd is yet to be
- * signalled.
+ * Pass finished appends to their call; they are linked, the newest first.  Once
+ * they are on its list they may be freed, and so may the call unless fd is yet
+ * to be signalled.
+ */
+static void
+pass_back(struct batch_append *newest, struct batch_append *oldest)
+{
+	struct batch_call *b = newest->call;
+	struct batch_append *before = atomic_load(&b->done);
+
+	do
+		oldest->next = before;
+	while (!atomic_compare_exchange_weak(&b->done, &before, newest));
+	if (before == NULL)
+		eventfd_write(b->fd, 1);
+}
+
+/*
+ * Called in the writer's thread when it has finished an append.  Those of a
+ * commit go back together, or the call would wake up and answer every few.
  */
 static void
 on_done(void *arg, enum err e)
 {
-	struct batch_append *a = arg, *before;
-	struct batch_call *b = a->call;
+	static _Thread_local struct batch_append *newest, *oldest;
+	struct batch_append *a = arg;
 
 	a->written = e;
 	if (a->is_async && e == ERR_UNAVAILABLE)
-		atomic_store(&b->has_outage, true);
-	before = atomic_load(&b->done);
-	do
-		a->next = before;
-	while (!atomic_compare_exchange_weak(&b->done, &before, a));
-	if (before == NULL)
-		eventfd_write(b->fd, 1);
+		atomic_store(&a->call->has_outage, true);
+	if (newest != NULL && newest->call != a->call) {
+		pass_back(newest, oldest);
+		newest = NULL;
+	}
+	if ((a->next = newest) == NULL)
+		oldest = a;
+	newest = a;
+	if (writer_tells_more())
+		return;
+	pass_back(newest, oldest);
+	newest = NULL;
 }
 
 /* Collect the appends that the writer has finished, oldest first. */
