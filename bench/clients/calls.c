@@ -1,7 +1,11 @@
 /*
  * calls - gRPC calls, as many as a server answers.
  *
- *   calls PORT[,tls] MODE CONNECTIONS CALLS SECONDS STREAMS COUNT [BYTES]
+ *   calls [OPTION]... SERVER MODE CONNECTIONS CALLS SECONDS STREAMS COUNT
+ * [BYTES]
+ *
+ * SERVER is [HOST:]PORT[,tls|,verify].  Both of these use TLS; verify checks
+ * the certificate, against $SSL_CERT_FILE or the system's authorities.
  *
  * Each of CONNECTIONS connections has CALLS calls under way, and begins another
  * when one has ended, for SECONDS; 0: each is made once.  MODE is what they do:
@@ -33,13 +37,24 @@
  *
  * SIGUSR1 ends them early, with their report.
  *
- * Three modes use what shop has written; reads resolve links:
+ * Four modes use what shop has written; reads resolve links:
  *
  *   shop-streams   a whole stream, at random among those that lie in FROM..TO
  *   shop-category  the first COUNT events of $ce-order
  *   shop-delete    deletes every tenth of the streams numbered FROM..TO
+ *   shop-consume   as consume, from the group billing of $ce-order
  *
- * $RILL_AUTHORIZATION, if it is set, is sent with every call.
+ * Options:
+ *
+ *   -a POSITION  all begins there
+ *   -e N         shop-delete deletes every Nth stream
+ *   -p PREFIX    goes before the names of all streams and categories
+ *   -r RATE      a workload appends so many events a second, and times each
+ *                from when it was due.  It prints one line, which also has the
+ *                slowest append that was due in each second
+ *
+ * $RILL_AUTHORIZATION, if it is set, is sent with every call; if it is empty,
+ * no call signs in.
  *
  * Prints what came of them as a JSON object, with times in microseconds as
  * times.h has them.  A workload gets a line for each million events.  The first
@@ -53,6 +68,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <netdb.h>
 #include <netinet/tcp.h>
 #include <nghttp2/nghttp2.h>
 #include <stdbool.h>
@@ -62,6 +78,7 @@
 #include <sys/epoll.h>
 #include <sys/param.h>
 #include <sys/socket.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include "bench/clients/calls.h"
@@ -80,7 +97,19 @@ struct connection {
 	bool is_full; /* the kernel has no space for the rest */
 };
 
-struct run run;
+struct run run = {.delete_every = 10};
+
+static struct {
+	const char *host, *port;
+	char authority[300];
+	bool has_tls, is_verified;
+} server;
+
+/* The call that waits until its next request is due. */
+static struct {
+	int timer;
+	struct call *call;
+} pace;
 
 void
 calls_fail(const char *what, const char *why)
@@ -109,12 +138,27 @@ copy_request(struct request *a, uint8_t *to, size_t size)
 	return n;
 }
 
+/* If it is not, the timer is set. */
+static bool
+is_due(struct call *c)
+{
+	struct itimerspec when = {{0, 0}, {0, 0}};
+
+	if (run.rate == 0 || times_now_us() >= run.due_us)
+		return true;
+	when.it_value.tv_sec = run.due_us / 1000000;
+	when.it_value.tv_nsec = run.due_us % 1000000 * 1000;
+	timerfd_settime(pace.timer, TFD_TIMER_ABSTIME, &when, NULL);
+	pace.call = c;
+	return false;
+}
+
 /* Whether a call has another request, which is then sent next. */
 static bool
 has_next_request(struct call *c)
 {
 	if (!c->mode->is_streaming || c->in_flight == run.at_once ||
-	    times_now_us() >= run.end_us)
+	    times_now_us() >= run.end_us || !is_due(c))
 		return false;
 	c->mode->build(c);
 	return true;
@@ -147,8 +191,9 @@ call_begin(struct call *c)
 {
 	const char *authorization = getenv("RILL_AUTHORIZATION");
 	const nghttp2_nv headers[] = {header(":method", "POST"),
-	    header(":scheme", "http"), header(":path", c->mode->path),
-	    header(":authority", "localhost"),
+	    header(":scheme", server.has_tls ? "https" : "http"),
+	    header(":path", c->mode->path),
+	    header(":authority", server.authority),
 	    header("content-type", "application/grpc"),
 	    header("te", "trailers"),
 	    header("authorization", authorization != NULL
@@ -156,13 +201,15 @@ call_begin(struct call *c)
 					: "Basic YWRtaW46Y2hhbmdlaXQ=")};
 	const nghttp2_data_provider body = {{.ptr = c}, on_send};
 	size_t n = sizeof(headers) / sizeof(headers[0]);
+	bool signs_in = authorization != NULL ? authorization[0] != '\0'
+					      : c->mode->is_of_all;
 
 	c->got_n = 0;
 	c->is_ok = false;
 	c->mode->build(c);
 	c->began_us = times_now_us();
-	c->id = nghttp2_submit_request(c->connection->h2, NULL, headers,
-	    c->mode->is_of_all || authorization != NULL ? n : n - 1, &body, c);
+	c->id = nghttp2_submit_request(
+	    c->connection->h2, NULL, headers, signs_in ? n : n - 1, &body, c);
 	if (c->id < 0)
 		abort();
 }
@@ -345,28 +392,59 @@ new_session(void)
 	return h2;
 }
 
+/* To the first of the server's addresses that answers. */
+static int
+connect_socket(void)
+{
+	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+	struct addrinfo *all, *to;
+	int fd, r = getaddrinfo(server.host, server.port, &hints, &all);
+
+	if (r != 0)
+		calls_fail(server.host, gai_strerror(r));
+	for (to = all; to != NULL; to = to->ai_next) {
+		fd = socket(to->ai_family, SOCK_STREAM, 0);
+		if (fd >= 0 && connect(fd, to->ai_addr, to->ai_addrlen) == 0) {
+			freeaddrinfo(all);
+			return fd;
+		}
+		r = errno;
+		if (fd >= 0)
+			close(fd);
+	}
+	calls_fail("connecting", strerror(r));
+}
+
 static struct connection *
 dial(void)
 {
-	struct sockaddr_in to = {.sin_family = AF_INET,
-	    .sin_port = htons((uint16_t)run.port),
-	    .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	struct connection *c = calloc(1, sizeof(*c));
 	struct epoll_event e = {.events = EPOLLIN, .data.ptr = c};
 	int yes = 1;
 
 	if (c == NULL)
 		abort();
-	c->wire.fd = socket(AF_INET, SOCK_STREAM, 0);
-	if (connect(c->wire.fd, (struct sockaddr *)&to, sizeof(to)) != 0 ||
-	    setsockopt(
+	c->wire.fd = connect_socket();
+	if (setsockopt(
 		c->wire.fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes)) != 0)
 		calls_fail("connecting", strerror(errno));
-	if (run.has_tls && !wire_begin_tls(&c->wire))
+	if (server.has_tls &&
+	    !wire_begin_tls(&c->wire, server.host, server.is_verified))
 		calls_fail("connecting", "the TLS handshake failed");
 	c->h2 = new_session();
 	epoll_ctl(run.epoll, EPOLL_CTL_ADD, c->wire.fd, &e);
 	return c;
+}
+
+static void
+send_due(void)
+{
+	uint64_t expirations;
+
+	if (read(pace.timer, &expirations, sizeof(expirations)) < 0)
+		return; /* it has been set again */
+	call_resume(pace.call);
+	send_pending(pace.call->connection);
 }
 
 static void
@@ -382,6 +460,10 @@ make_calls(void)
 		    times_now_us() - run.received_us > SILENCE_MS * 1000)
 			calls_fail("receiving", "nothing came for a minute");
 		for (i = 0; i < n; i++) {
+			if (events[i].data.ptr == &pace) {
+				send_due();
+				continue;
+			}
 			receive(events[i].data.ptr);
 			send_pending(events[i].data.ptr);
 		}
@@ -408,7 +490,7 @@ start(const struct mode *mode, long connections, long calls)
 		calls = 1;
 	for (k = 0; k < connections; k++)
 		all[k] = dial();
-	run.began_us = run.received_us = times_now_us();
+	run.began_us = run.received_us = run.due_us = times_now_us();
 	run.end_us = run.began_us + run.length_us;
 	for (k = 0; k < connections; k++) {
 		for (i = 0; i < calls; i++)
@@ -432,6 +514,7 @@ calls_report(void)
 	times_print("appended_us", &run.appended);
 	times_print("after_sending_us", &run.after_sending);
 	times_print("after_answer_us", &run.after_answer);
+	times_print_all("slowest_each_second_us", &run.slowest_each_second);
 	printf("}\n");
 	fflush(stdout);
 	run.began_us = times_now_us();
@@ -452,26 +535,81 @@ parse_range(const char *text)
 	return *end == '\0';
 }
 
+/* It cuts the text up. */
+static void
+parse_server(char *text)
+{
+	char *colon, *comma = strchr(text, ',');
+
+	if (comma != NULL) {
+		server.has_tls = true;
+		server.is_verified = strcmp(comma, ",tls") != 0;
+		*comma = '\0';
+	}
+	colon = strrchr(text, ':');
+	snprintf(server.authority, sizeof(server.authority), "%s",
+	    colon != NULL ? text : "localhost");
+	server.host = "127.0.0.1";
+	server.port = text;
+	if (colon == NULL)
+		return;
+	*colon = '\0';
+	server.port = colon + 1;
+	server.host = text;
+	if (text[0] == '[') { /* IPv6 */
+		server.host++;
+		colon[-1] = '\0';
+	}
+}
+
+/* False: one is not known, or has no sense. */
+static bool
+parse_options(int argc, char **argv)
+{
+	int option;
+
+	while ((option = getopt(argc, argv, "+a:e:p:r:")) != -1)
+		if (option == 'a')
+			run.position = strtoull(optarg, NULL, 10);
+		else if (option == 'e')
+			run.delete_every = strtoull(optarg, NULL, 10);
+		else if (option == 'p' && strlen(optarg) <= REQUEST_MAX_PREFIX)
+			request_set_prefix(optarg);
+		else if (option == 'r')
+			run.rate = strtoull(optarg, NULL, 10);
+		else
+			return false;
+	return run.delete_every > 0;
+}
+
 int
 main(int argc, char **argv)
 {
-	const struct mode *mode =
-	    argc == 8 || argc == 9 ? mode_find(argv[2]) : NULL;
+	struct epoll_event e = {.events = EPOLLIN, .data.ptr = &pace};
+	const struct mode *mode = NULL;
 
-	if (mode == NULL || !parse_range(argv[7])) {
-		fputs("usage: calls PORT[,tls] MODE CONNECTIONS CALLS SECONDS "
-		      "STREAMS COUNT|FROM..TO [BYTES]\n",
+	if (parse_options(argc, argv)) {
+		argc -= optind;
+		argv += optind;
+		mode = argc == 7 || argc == 8 ? mode_find(argv[1]) : NULL;
+	}
+	if (mode == NULL || !parse_range(argv[6])) {
+		fputs("usage: calls [-a POSITION] [-e N] [-p PREFIX] [-r RATE] "
+		      "[HOST:]PORT[,tls|,verify] MODE CONNECTIONS CALLS "
+		      "SECONDS STREAMS COUNT|FROM..TO [BYTES]\n",
 		    stderr);
 		return 2;
 	}
-	run.port = (int)strtol(argv[1], NULL, 10);
-	run.has_tls = strstr(argv[1], ",tls") != NULL;
-	run.length_us = (int64_t)(1e6 * strtod(argv[5], NULL));
-	run.streams = strtol(argv[6], NULL, 10);
-	run.event_bytes = argc == 9 ? strtoul(argv[8], NULL, 10) : 0;
+	parse_server(argv[0]);
+	run.length_us = (int64_t)(1e6 * strtod(argv[4], NULL));
+	run.streams = strtol(argv[5], NULL, 10);
+	run.event_bytes = argc == 8 ? strtoul(argv[7], NULL, 10) : 0;
 	run.epoll = epoll_create1(0);
+	pace.timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK);
+	if (epoll_ctl(run.epoll, EPOLL_CTL_ADD, pace.timer, &e) != 0)
+		calls_fail("making a timer", strerror(errno));
 	srandom((unsigned int)times_now_us());
-	start(mode, strtol(argv[3], NULL, 10), strtol(argv[4], NULL, 10));
+	start(mode, strtol(argv[2], NULL, 10), strtol(argv[3], NULL, 10));
 	make_calls();
 	calls_report();
 	return 0;

@@ -42,16 +42,20 @@ struct mode {
 };
 
 extern struct run {
-	int epoll, port;
-	bool has_tls;
+	int epoll;
 	long streams, filled;
-	uint64_t from, count; /* FROM..TO, or 0 and COUNT */
+	uint64_t from, count;                  /* FROM..TO, or 0 and COUNT */
+	uint64_t position, delete_every, rate; /* the options */
 	size_t event_bytes;
 	int64_t began_us, length_us, end_us, received_us;
 	unsigned long under_way, at_once, calls, events;
 	uint64_t sent_bytes;     /* of data and metadata, by a workload */
 	uint64_t received_bytes; /* of all messages */
 	struct times answered, appended;
+
+	/* With a rate. */
+	int64_t due_us; /* of the next request */
+	struct times slowest_each_second;
 
 	/* Of mode follow; 0: that is to come. */
 	struct connection *writer;

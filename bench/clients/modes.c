@@ -55,7 +55,7 @@ build_read(struct call *c)
 static void
 build_all(struct call *c)
 {
-	request_read(&c->request, 0, run.count);
+	request_read_all(&c->request, run.position, run.count);
 }
 
 static void
@@ -92,13 +92,13 @@ count_batched(struct call *c)
 
 /* The first request subscribes; later ones acknowledge all that is done. */
 static void
-build_messages(struct call *c)
+build_messages(struct call *c, const char *stream)
 {
 	size_t n = run.at_once - c->in_flight;
 
 	if (c->ids == NULL) {
 		c->ids = calloc(run.at_once, sizeof(*c->ids));
-		request_consumer(&c->request, run.streams, run.at_once);
+		request_consumer(&c->request, stream, run.at_once);
 		c->in_flight = run.at_once;
 		return;
 	}
@@ -106,6 +106,20 @@ build_messages(struct call *c)
 		n = REQUEST_MAX_ACKS;
 	c->in_flight += n;
 	request_ack(&c->request, c->ids + run.at_once - c->in_flight, n);
+}
+
+/* A negative number stands for the category. */
+static void
+build_consumer(struct call *c)
+{
+	request_name_stream(&c->stream, run.streams);
+	build_messages(c, run.streams < 0 ? "$ce-load" : c->stream.name);
+}
+
+static void
+build_shop_consumer(struct call *c)
+{
+	build_messages(c, "$ce-order");
 }
 
 /* The first text of that length is the event's id; before it one has begun. */
@@ -359,7 +373,12 @@ build_next_event(struct call *c, workload_f *make)
 	make(&fill.workload, fill.next, e);
 	request_batched_event(&c->request, e);
 	fill.sent[fill.next % run.at_once] =
-	    (struct sent){times_now_us(), e->data_len + strlen(e->metadata)};
+	    (struct sent){run.rate > 0 ? run.due_us : times_now_us(),
+		e->data_len + strlen(e->metadata)};
+	if (run.rate > 0)
+		run.due_us =
+		    run.began_us +
+		    (int64_t)((fill.next + 1 - run.from) * 1000000 / run.rate);
 	c->in_flight++;
 	if (ends_early)
 		run.count = fill.next + 1;
@@ -402,6 +421,18 @@ report_million(void)
 		fill.sent[i].at_us += run.received_us - before_us;
 }
 
+/* Of the append of event n. */
+static void
+record_by_second(uint64_t n, int64_t us)
+{
+	struct times *t = &run.slowest_each_second;
+
+	if ((n - run.from) % run.rate == 0)
+		times_record(t, us);
+	else if (us > t->us[t->n - 1])
+		t->us[t->n - 1] = (uint32_t)us;
+}
+
 static void
 count_filled(struct call *c)
 {
@@ -410,7 +441,11 @@ count_filled(struct call *c)
 	count_batched(c);
 	times_record(&run.appended, run.received_us - sent->at_us);
 	run.sent_bytes += sent->bytes;
-	if (fill.answered % REPORT_EVENTS == 0 && fill.answered < run.count)
+	if (run.rate > 0)
+		record_by_second(
+		    fill.answered - 1, run.received_us - sent->at_us);
+	else if (fill.answered % REPORT_EVENTS == 0 &&
+		 fill.answered < run.count)
 		report_million();
 }
 
@@ -470,8 +505,6 @@ build_category(struct call *c)
 	request_read_resolved(&c->request, "$ce-order", run.count);
 }
 
-#define DELETE_EVERY 10
-
 static void
 build_delete(struct call *c)
 {
@@ -479,7 +512,7 @@ build_delete(struct call *c)
 		calls_fail(c->mode->name, "there are more CALLS than streams");
 	workload_shop_stream(c->stream.name, run.from);
 	request_delete(&c->request, c->stream.name);
-	run.from += DELETE_EVERY;
+	run.from += run.delete_every;
 }
 
 static void
@@ -496,7 +529,7 @@ static const struct mode modes[] = {
     {"batch", BATCH, build_batched, count_batched, begin_again, false, true},
     {"read", READ, build_read, count_event, begin_again, false, false},
     {"all", READ, build_all, count_event, begin_again, true, false},
-    {"consume", CONSUME, build_messages, count_message, end_subscription, false,
+    {"consume", CONSUME, build_consumer, count_message, end_subscription, false,
 	true},
     {"follow", READ, build_subscription, follow, end_subscription, true, false},
     {"expect", APPEND, build_expecting, count_append, begin_again, false,
@@ -513,6 +546,8 @@ static const struct mode modes[] = {
 	false},
     {"shop-delete", DELETE, build_delete, count_event, delete_next, false,
 	false},
+    {"shop-consume", CONSUME, build_shop_consumer, count_message,
+	end_subscription, true, true},
     {"uma-bulk", UMA_APPEND, build_uma_bulk, count_uma_append, end_bulk, false,
 	false},
     {"uma-expect", UMA_APPEND, build_uma_expecting, count_uma_append,

@@ -11,6 +11,15 @@
 #define EVENT_BYTES  300
 #define BINARY_BYTES 256
 #define TYPE_BYTES   30
+#define CATEGORY     "$ce-"
+
+static const char *prefix = "";
+
+void
+request_set_prefix(const char *text)
+{
+	prefix = text;
+}
 
 static void
 put(struct request *m, const void *p, size_t n)
@@ -83,8 +92,12 @@ static void
 put_stream_name(struct request *m, const char *name)
 {
 	size_t end = m->at;
+	size_t head = name[0] == '$' ? strlen(CATEGORY) : 0;
 
-	put_text(m, 3, name);
+	put(m, name + head, strlen(name) - head);
+	put(m, prefix, strlen(prefix));
+	put(m, name, head);
+	wrap(m, 3, end);
 	wrap(m, 1, end);
 }
 
@@ -94,7 +107,7 @@ put_stream(struct request *m, long n)
 	char name[30];
 
 	snprintf(name, sizeof(name), "load-%ld", n);
-	put_stream_name(m, n < 0 ? "$ce-load" : name);
+	put_stream_name(m, name);
 }
 
 /* Of an event, or of an append in a batch. */
@@ -255,14 +268,28 @@ request_read(struct request *m, long n, uint64_t count)
 	begin_read(m);
 	put_number(m, 5, count);
 	end = m->at;
-	if (n == 0) {
+	put_nothing(m, 3);
+	put_stream(m, n);
+	wrap(m, 1, end);
+	end_read(m);
+}
+
+void
+request_read_all(struct request *m, uint64_t position, uint64_t count)
+{
+	size_t end;
+
+	begin_read(m);
+	put_number(m, 5, count);
+	end = m->at;
+	if (position == 0) {
 		put_nothing(m, 2);
-		wrap(m, 2, end);
 	} else {
-		put_nothing(m, 3);
-		put_stream(m, n);
+		put_number(m, 2, position);
+		put_number(m, 1, position);
 		wrap(m, 1, end);
 	}
+	wrap(m, 2, end);
 	end_read(m);
 }
 
@@ -295,7 +322,7 @@ request_subscription(struct request *m)
 }
 
 void
-request_consumer(struct request *m, long n, uint64_t at_once)
+request_consumer(struct request *m, const char *name, uint64_t at_once)
 {
 	size_t end = m->at = m->size, form;
 
@@ -304,7 +331,7 @@ request_consumer(struct request *m, long n, uint64_t at_once)
 	wrap(m, 4, form);
 	put_number(m, 3, at_once);
 	put_text(m, 2, "billing");
-	put_stream(m, n);
+	put_stream_name(m, name);
 	wrap(m, 1, end);
 	put_head(m, end);
 }

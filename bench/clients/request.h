@@ -28,6 +28,13 @@ struct request {
 	size_t size, at;
 };
 
+/*
+ * From now on it goes before the name of every stream, and of the category in
+ * $ce-NAME.  The text is not copied.
+ */
+#define REQUEST_MAX_PREFIX 100
+void request_set_prefix(const char *);
+
 /* An event of 300 bytes with a new id, to the stream load-N. */
 void request_append(struct request *, long n, char id[REQUEST_ID_LEN + 1]);
 
@@ -40,10 +47,11 @@ void request_batched_event(struct request *, const struct workload_event *);
 /* So many events of a stream from its first on, with links resolved. */
 void request_read_resolved(struct request *, const char *name, uint64_t count);
 
-/*
- * So many events of the stream load-N from its first on, or of $all if n is 0.
- */
+/* So many events of the stream load-N from its first on. */
 void request_read(struct request *, long n, uint64_t count);
+
+/* So many events of $all from a position on; 0 is the start. */
+void request_read_all(struct request *, uint64_t position, uint64_t count);
 
 /* A soft delete, whatever version the stream has. */
 void request_delete(struct request *, const char *name);
@@ -51,11 +59,8 @@ void request_delete(struct request *, const char *name);
 /* What comes to $all from now on. */
 void request_subscription(struct request *);
 
-/*
- * Messages of the group billing of the stream load-N, or of $ce-load if n is
- * negative, so many at a time.
- */
-void request_consumer(struct request *, long n, uint64_t at_once);
+/* Messages of a stream's group billing, so many at a time. */
+void request_consumer(struct request *, const char *name, uint64_t at_once);
 
 /* Acknowledge the last n of these messages. */
 #define REQUEST_MAX_ACKS 20

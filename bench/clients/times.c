@@ -50,3 +50,14 @@ times_print(const char *name, struct times *t)
 	}
 	printf("]");
 }
+
+void
+times_print_all(const char *name, const struct times *t)
+{
+	size_t i;
+
+	printf(", \"%s\": [", name);
+	for (i = 0; i < t->n; i++)
+		printf("%s%u", i == 0 ? "" : ", ", t->us[i]);
+	printf("]");
+}

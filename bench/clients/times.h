@@ -24,4 +24,7 @@ void times_record(struct times *, int64_t us);
  */
 void times_print(const char *name, struct times *);
 
+/* The same with a list of all times, in their order. */
+void times_print_all(const char *name, const struct times *);
+
 #endif

@@ -13,8 +13,11 @@ struct wire {
 	SSL *ssl; /* NULL: plain */
 };
 
-/* Shake hands on a connected socket, accepting any certificate. */
-bool wire_begin_tls(struct wire *);
+/*
+ * Shake hands on a connected socket.  The host is a name or an address.  Unless
+ * it is to be verified, any certificate is accepted.
+ */
+bool wire_begin_tls(struct wire *, const char *host, bool is_verified);
 
 /* Like send(2) and recv(2), without waiting. */
 ssize_t wire_send(const struct wire *, const void *, size_t);

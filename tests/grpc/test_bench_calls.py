@@ -3,8 +3,10 @@
 import collections
 import json
 import re
+import signal
 import statistics
 import subprocess
+import time
 import zlib
 from collections.abc import Callable
 
@@ -12,7 +14,7 @@ import pytest
 
 from calls import Client
 from events import ADMIN, await_accounts
-from node import BUILD, Node
+from node import BUILD, Node, wait_until
 
 AS_ADMIN = [("authorization", ADMIN["Authorization"])]
 OPEN = 50  # streams of the shop, so 500 events close them
@@ -192,3 +194,18 @@ def test_a_tenth_of_the_shop_is_deleted(new_node: Callable[[], Node]) -> None:
     reports(node, f"shop-delete 1 2 0 0 3..{OPEN}")
     assert [name for name in streams
             if node.request("GET", f"/streams/{name}").status == 404] == streams[3::10]
+
+
+def test_a_stall_counts_for_the_appends_that_were_due_meanwhile(new_node: Callable) -> None:
+    """The client has one append in flight, so it sends the others only after the stall."""
+    node = new_node()
+    with subprocess.Popen([BUILD / "tests/bench/calls", "-r", "100", str(node.port), *"shop 1 1 0 5 50".split()],
+                          stdout=subprocess.PIPE) as client:
+        wait_until(lambda: stored(node), 60, "the first event is stored")
+        client.send_signal(signal.SIGSTOP)
+        unsent = 49 - len(stored(node))
+        time.sleep(1)
+        client.send_signal(signal.SIGCONT)
+        told = json.load(client.stdout)
+    assert told["events"] == 50 and told["seconds"] >= 0.49
+    assert unsent <= 25 or told["appended_us"][0] >= 500_000
