@@ -38,7 +38,8 @@ deb_packages="debhelper dpkg-dev fakeroot lighttpd-mod-openssl python3"
 # What `make bench` compares with; without wrk it measures nothing.  It builds
 # Rill 0.4.0, which needs http-parser.
 bench_packages="wrk postgresql redis-server redis-tools etcd-server $front_packages
-    python3 python3-pytest iproute2 libhttp-parser-dev"
+    python3 python3-pytest python3-grpcio python3-h2 python3-protobuf iproute2
+    libhttp-parser-dev"
 
 preset=/run/systemd/system-preset/50-rill-autogen.preset
 # Empty on a Debian that has all the packages.

@@ -11,6 +11,7 @@ import time
 from lab import Lab
 from load import EVENT_BYTES, rate, run, wrk_command
 from netns import PRIVATE, PUBLIC, Client
+from node import BUILD
 
 PRIVATE_AND_PUBLIC = (PRIVATE, PUBLIC)
 
@@ -27,10 +28,11 @@ def enter():
 class DefaultLab(Lab):
     """Three nodes, or one alone, with the default settings."""
 
-    def __init__(self, folder, alone=False):
+    def __init__(self, folder, alone=False, build=BUILD):
         super().__init__(folder, count=1 if alone else 3, alone=alone)
         members = [] if alone else [node.member for node in self.nodes]
         for node in self.nodes:
+            node.use(build)
             node.configure(members, cache_mb=CACHE_MB)
 
 

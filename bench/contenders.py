@@ -21,9 +21,9 @@ import time
 
 from events import await_accounts
 from kept import BIND, gateway_before
-from load import ENDLESS_SECONDS, EVENT_BYTES, Missing, answer_bytes, \
+from load import CLIENTS, ENDLESS_SECONDS, EVENT_BYTES, Missing, answer_bytes, \
     append_arguments, background, figure, need, pass_first_log, run, wrk_load
-from node import BUILD, SOURCE, Node, free_port, wait_until
+from node import SOURCE, Node, free_port, wait_until
 
 START_SECONDS = 60
 STREAMS = 1000
@@ -90,7 +90,7 @@ class Empty:
         self.sockets = tempfile.mkdtemp(prefix="rill-bench.")  # a short path
 
     def start(self):
-        if not (BUILD / "tests/bench/empty").exists():
+        if not (CLIENTS / "empty").exists():
             raise Missing("tests/bench/empty is not built: make bench does")
         self.launch(0)
         head = answer_bytes(self.port, "/")
@@ -101,7 +101,7 @@ class Empty:
     def launch(self, count):
         self.folder.mkdir(parents=True, exist_ok=True)
         program = self.folder / "empty"
-        program.write_text(f"#!/bin/sh\nexec {BUILD.resolve()}/tests/bench/empty "
+        program.write_text(f"#!/bin/sh\nexec {CLIENTS}/empty "
                            f"{count} {self.threads}\n")
         program.chmod(0o700)
         text = (SOURCE / "www/lighttpd.conf.in").read_text()

@@ -17,8 +17,10 @@ import threading
 import time
 
 from events import EVENTS, event, path
+from node import BUILD
 
 HERE = pathlib.Path(__file__).resolve().parent
+CLIENTS = pathlib.Path(os.environ.get("RILL_BENCH_CLIENTS", BUILD / "tests/bench")).resolve()
 EVENT_BYTES = 300
 PAD = "x" * (EVENT_BYTES - len('{"p":""}'))
 FILLERS = 4

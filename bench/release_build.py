@@ -7,7 +7,7 @@ import shutil
 from load import Missing, need, run
 from node import BUILD, SOURCE
 
-COMMITS = {"0.3.0": "7a774c6c", "0.4.0": "14369bb2"}
+COMMITS = {"0.3.0": "7a774c6c", "0.4.0": "14369bb2", "0.5.0": "33b8189b"}
 
 
 def find(version: str, named: list[pathlib.Path]) -> pathlib.Path:
@@ -37,7 +37,7 @@ def build(commit: str, folder: pathlib.Path) -> None:
         run(*git, "cat-file", "-e", f"{commit}:configure.ac")
     except RuntimeError:
         raise Missing(f"the source has no git history with {commit}, "
-                      "and --release names no build of it") from None
+                      "and no build of it is named") from None
     print(f"  building {commit} in {folder}", flush=True)
     shutil.rmtree(folder, ignore_errors=True)
     source, objects, archive = folder / "source", folder / "build", folder / "source.tar"

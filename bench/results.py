@@ -13,6 +13,7 @@ import statistics
 import targets
 import umadb_server
 from load import run
+from meter import Cost
 from node import BUILD
 from targets import Target
 
@@ -22,6 +23,9 @@ END = "<!-- up to here written by make bench -->"
 # Of the parts that have figures outside the table of targets.
 TITLES = {
     "shop": "A shop: a stream for each order, events of 880 bytes",
+    "shop-growth": "The shop as it grows",
+    "shop-wide": "The shop with 25 times as many open streams",
+    "scavenge": "Scavenging the shop",
     "umadb": "Compared with UmaDB, events of 256 bytes",
     "tephra": "Compared with Tephra, events of 256 bytes",
     "reads": "Reads per second, 32 clients",
@@ -38,7 +42,6 @@ TITLES = {
     "tenants": "Three projections of fromAll() for each of many tenants",
     "moving": "Migration",
     "moving-grpc": "Migration over gRPC and over HTTP",
-    "long-links": "Three nodes with a round trip of 20 ms between them",
     "sizes": "Memory and disk space",
     "stream": "One stream of a million events, 64 clients, 1 GiB cache",
     "growth": "A growing store: streams of 100 events, 64 clients using all "
@@ -70,9 +73,12 @@ class Row:
         self.label, self.unit, self.note = label, unit, note
         self.samples = {}
         self.unsteady = []  # a name for each sample that never held still
+        self.costs = {}  # by name, where the server's processor time is known
 
-    def add(self, name, value, is_steady=True):
+    def add(self, name, value, is_steady=True, cost=None):
         self.samples.setdefault(name, []).append(value)
+        if cost is not None:
+            self.costs.setdefault(name, []).append(cost)
         if not is_steady:
             self.unsteady.append(name)
 
@@ -83,6 +89,11 @@ class Row:
 
     def median(self, name):
         return statistics.median(self.samples[name])
+
+    def cost(self, name) -> Cost | None:
+        """That of the middle round."""
+        found = sorted(self.costs.get(name, []), key=lambda cost: cost.us)
+        return found[len(found) // 2] if found else None
 
     def ratios(self, name, of=None):
         """One for each round: a machine that others use as well is not as fast in one
@@ -102,7 +113,7 @@ class Row:
         said = f"{value:,.{digits}f}{self.unit}"
         if len(found) > 1 and value:
             said += f" ±{(max(found) - min(found)) / 2 / value:.0%}"
-        return said
+        return f"{said} ({self.cost(name)})" if name in self.costs else said
 
 
 def in_turn(row, contenders, options, warm_up=True):
@@ -153,7 +164,9 @@ class Part:
         return self.add(row)
 
     def aim(self, row, other, goal, is_limit=False):
-        """The row's first figure, divided by the other's, has a target."""
+        """The row's first figure, divided by the other's, has a target, if that took part."""
+        if other not in row.samples:
+            return
         self.targets.append(Target(row.label, row.ratios(other), goal, is_limit, figures=[
             row.cell(next(iter(row.samples))), row.cell(other)]))
 
@@ -196,6 +209,8 @@ class Part:
             row = Row(each["label"], each["unit"], each["note"])
             row.samples = each["samples"]
             row.unsteady = each.get("unsteady", [])
+            row.costs = {name: [Cost(*cost) for cost in costs]
+                         for name, costs in each.get("costs", {}).items()}
             part.rows.append(row)
         return part
 
@@ -260,6 +275,7 @@ def all_tables(parts):
         "# All benchmark results", "",
         "Written by `make bench`. Each figure is the median of the rounds, ± half their range. "
         "Each ratio is the median of the rounds' ratios. Compare figures only within one row. "
+        "In brackets are the server's processor time for an event, and its writer's share of that. "
         "The method is in `bench/README.md`.")
     for name, title in TITLES.items():
         if name in parts:

@@ -3,7 +3,7 @@
 Starts everything itself, in a folder of its own; what is compared runs in
 turn, --rounds times.  Prints each target as met or missed, and writes speed.md,
 speed.json and the chart targets.svg to --out.  --publish writes them to
-bench/results.  All parts take an hour and a half, 15 GB of disk, and a machine
+bench/results.  All parts take over two hours, 15 GB of disk, and a machine
 that does nothing else:
 
     make bench BENCH="--publish --rounds 5 --growth 7"
@@ -29,18 +29,21 @@ import results
 import targets
 from events import await_accounts
 from load import Missing, fill
-from node import SOURCE, Node
-from parts import appends, calls, cluster, dialogues, fronts, gateway, groups, growth, \
-    indexes, live, moving, packages, polls, projection_starts, projections, reads, \
+from node import BUILD, SOURCE, Node
+from parts import appends, calls, cluster, dialogues, fronts, gateway, groups, grown_shop, \
+    growth, indexes, live, moving, packages, polls, projection_starts, projections, reads, \
     release, rivals, shop, sizes, tags, tenants, worst
 
 MEASURES = {
-    "shop": shop.measure, "worst": worst.measure, "batch": release.measure_batch,
+    "shop": shop.measure, "shop-growth": grown_shop.measure_growth,
+    "shop-wide": grown_shop.measure_wide, "scavenge": grown_shop.measure_scavenge,
+    "scavenge-idle": grown_shop.measure_idle_scavenge, "recovery": grown_shop.measure_recovery,
+    "worst": worst.measure, "batch": release.measure_batch,
     "release": release.measure, "umadb": rivals.measure_umadb, "gateway": gateway.measure_share,
     "tls": gateway.measure_tls, "port": gateway.measure_port,
     "tags-condition": tags.measure_condition, "large": growth.measure_large,
-    "cluster": cluster.measure, "failover": cluster.measure_failover,
-    "long-links": cluster.measure_long_links,
+    "cluster": cluster.measure, "long-links": cluster.measure_long_links,
+    "failover": cluster.measure_failover,
     "tephra": rivals.measure_tephra,
     "reads": reads.measure, "appends": appends.measure,
     "calls": calls.measure, "dialogues": dialogues.measure,
@@ -108,6 +111,15 @@ class Bench:
         finally:
             contender.stop()
 
+    def builds(self, version: str, part: results.Part) -> dict[str, pathlib.Path]:
+        """By name: this one, and the release if it takes part."""
+        if not self.options.alone:
+            try:
+                return {"Rill": BUILD, version: release_build.find(version, self.options.release)}
+            except Missing as e:
+                part.missing[version] = str(e)
+        return {"Rill": BUILD}
+
     def compare(self, row, contenders, warm_up=True):
         return results.in_turn(row, contenders, self.options, warm_up)
 
@@ -168,10 +180,11 @@ def read_options():
     parser.add_argument("--millions", type=int, default=10, metavar="N",
                         help="of events that the shop grows to")
     parser.add_argument("--scale", type=float, default=1, metavar="FACTOR",
-                        help="for the numbers of events and streams in shop and worst")
+                        help="for the numbers of events and streams in the shop and in worst")
     parser.add_argument("--release", type=pathlib.Path, metavar="BUILD", action="append",
                         default=[], help=f"a build folder of {releases}, once for each; "
                         "else they are built from git")
+    parser.add_argument("--alone", action="store_true", help="compare with no release")
     parser.add_argument("--large-store", type=pathlib.Path, metavar="FOLDER",
                         help="keep the store of the part large there, and use it again")
     parser.add_argument("--tag-store", type=pathlib.Path, metavar="FOLDER",

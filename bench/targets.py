@@ -6,6 +6,11 @@ import statistics
 # The parts that `targets` stands for, and the heading of each one's rows.
 PARTS = {
     "shop": "A shop: a stream for each order, events of 880 bytes",
+    "shop-growth": "The shop as it grows",
+    "shop-wide": "The shop with many open streams",
+    "scavenge": "A scavenge of the shop",
+    "scavenge-idle": "A scavenge with nothing else to do",
+    "recovery": "The shop's recovery",
     "worst": "Appends in the worst cases",
     "batch": "Small events, compared with Rill 0.4.0",
     "release": "Compared with Rill 0.3.0",
@@ -16,6 +21,7 @@ PARTS = {
     "tags-condition": "A condition on two tags, compared with an expected version",
     "large": "A large store, compared with one of 10⁴ events",
     "cluster": "Three nodes on one machine",
+    "long-links": "Three nodes with a round trip of 20 ms between them",
     "failover": "Time until the next append succeeds, in the worst round"}
 
 

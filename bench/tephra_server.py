@@ -10,8 +10,8 @@ import pathlib
 import subprocess
 
 from contenders import START_SECONDS, accepts, end, serve
-from load import need, run
-from node import BUILD, free_port, wait_until
+from load import CLIENTS, need, run
+from node import free_port, wait_until
 
 PROGRAM = os.environ.get("RILL_TEPHRA", "tephra-server")
 
@@ -33,5 +33,5 @@ class Tephra:
 
     def call(self, mode: str, clients: int, seconds: float, streams: int, count: int) -> dict:
         """What clients/tephra.c prints."""
-        return json.loads(run(BUILD / "tests/bench/tephra", self.port, mode, clients, seconds,
+        return json.loads(run(CLIENTS / "tephra", self.port, mode, clients, seconds,
                               streams, count))

@@ -8,13 +8,13 @@ import statistics
 import subprocess
 import time
 
-from load import append_rate, fill, read_rate, run
-from node import BUILD, wait_until
+from load import CLIENTS, append_rate, fill, read_rate, run
+from node import wait_until
 from parts.sizes import running
 from processes import anonymous_kib, processor_seconds
 from results import Row
 
-PROGRAM = BUILD / "tests/bench/calls"
+PROGRAM = CLIENTS / "calls"
 
 # who, how many at a time, over how many connections, target: of HTTP's rate
 APPENDS = [("1 client", 1, 1, None), ("64 clients", 64, 64, 0.90),
@@ -42,15 +42,16 @@ def measure(bench, part):
         add_long_read(bench, part, node.port, node.worker_pids()[0])
 
 
-def command(port, mode, connections, at_once, seconds, streams=0, count=0, event_bytes=0):
+def command(port, mode, connections, at_once, seconds, streams=0, count=0, event_bytes=0,
+            options=()):
     """Of calls.c, which says what these are."""
-    return [str(part) for part in (PROGRAM, port, mode, connections, at_once,
+    return [str(part) for part in (PROGRAM, *options, port, mode, connections, at_once,
                                    seconds, streams, count, event_bytes)]
 
 
-def make(*what):
+def make(*what, options=()):
     """What calls.c prints."""
-    return json.loads(run(*command(*what)))
+    return json.loads(run(*command(*what, options=options)))
 
 
 def rate(*what):

@@ -12,7 +12,7 @@ import itertools
 import json
 import multiprocessing
 import os
-import statistics
+import pathlib
 import time
 from typing import Any
 
@@ -27,8 +27,9 @@ from load import ENDLESS_SECONDS, Missing, append_arguments, background, \
     pass_first_log, run, wrk_command, wrk_load
 from long_links import long_links
 from parts.calls import command
-from results import BRIEF_WARM_SECONDS, Part, Row, in_order_of
+from results import BRIEF_WARM_SECONDS, Part, Row, alternately, in_order_of
 from targets import Target
+from workloads import RELEASE
 
 CLIENTS = {1: 0.45, 16: 0.6, 64: 0.7}  # and their targets: of the single node
 CLUSTER, ALONE = "three nodes", "single node"
@@ -51,7 +52,7 @@ def measure(bench, part):
 
 def measure_long_links(bench: Any, part: Part) -> None:
     bench.stop()
-    elsewhere(part, bench.options, add_round_trips)
+    elsewhere(part, bench.options, functools.partial(add_round_trips, bench.builds(RELEASE, part)))
 
 
 def measure_failover(bench, part):
@@ -123,20 +124,18 @@ def batch_rate(node, seconds):
     return told["events"] / told["seconds"]
 
 
-def add_round_trips(part: Part, options: argparse.Namespace) -> None:
+def add_round_trips(builds: dict[str, pathlib.Path], part: Part, options: argparse.Namespace) -> None:
     """Each writer waits for its append, so their rate gives the mean time of one."""
-    what = f"an append of one of {DISTANT_WRITERS} writers"
-    row = Row(what, " ms")
-    with (running(DefaultLab) as lab,
-          long_links(itertools.combinations(lab.networks.machines, 2), ROUND_TRIP_MS),
-          wrk_load(lab.master.base, DISTANT_WRITERS, *append_arguments(STREAMS)) as progress):
-        for _ in range(options.rounds):
-            rate = steady.count(progress, DISTANT_WRITERS, options.seconds)
-            row.add("Rill", 1000 * DISTANT_WRITERS / rate)
+    row = Row(f"an append of one of {DISTANT_WRITERS} writers", " ms")
+    for name in alternately(builds, options.rounds):
+        with (running(DefaultLab, build=builds[name]) as lab,
+              long_links(itertools.combinations(lab.networks.machines, 2), ROUND_TRIP_MS),
+              wrk_load(lab.master.base, DISTANT_WRITERS, *append_arguments(STREAMS)) as progress):
+            row.add(name, 1000 * DISTANT_WRITERS / steady.count(progress, DISTANT_WRITERS, options.seconds))
     part.add(row)
-    round_trips = statistics.median(row.samples["Rill"]) / ROUND_TRIP_MS
-    part.judge(f"{what} takes at most {MAX_ROUND_TRIPS} round trips",
-               f"{round_trips:.2f}", round_trips <= MAX_ROUND_TRIPS)
+    part.targets.append(Target(
+        f"{row.label}, in round trips", [ms / ROUND_TRIP_MS for ms in row.samples["Rill"]],
+        MAX_ROUND_TRIPS, is_limit=True, figures=(row.cell("Rill"), row.cell(RELEASE))))
 
 
 def add_fault(fault, turn, part, options):

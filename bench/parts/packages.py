@@ -5,13 +5,12 @@ import os
 import signal
 import threading
 
-from load import run
-from node import BUILD
+from load import CLIENTS, run
 from parts import calls
 from parts.sizes import running
 from results import Row
 
-PROGRAM = BUILD / "tests/bench/packages"
+PROGRAM = CLIENTS / "packages"
 STREAMS = 100
 MIN_APPENDS = 10_000  # of one client with 100 in flight
 RESTING, BUSY, KILL_SECONDS, MAX_HEARTBEAT_MS = 1000, 100, 6, 1500

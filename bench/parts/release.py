@@ -7,10 +7,8 @@ import collections
 import contextlib
 import os
 
-import release_build
 from contenders import STREAMS, PlainNode
 from load import pass_first_log
-from node import BUILD
 from parts import calls, packages
 from parts.sizes import running
 from processes import family, stopped
@@ -50,7 +48,7 @@ BATCH = Case("one BatchAppend, 256 in flight", by_grpc("batch", 1, 256), 1.8)
 
 
 def measure(bench, part):
-    builds = {"Rill": BUILD, RELEASE: release_build.find(RELEASE, bench.options.release)}
+    builds = bench.builds(RELEASE, part)
     bench.stop()
     found = [each for cases in STORES for each in compare(bench, builds, cases)]
     for case, rates, _ in sorted(found, key=lambda each: each[0].load is by_tcp):
@@ -62,8 +60,7 @@ def measure(bench, part):
 
 
 def measure_batch(bench, part: Part) -> None:
-    builds = {"Rill": BUILD,
-              BATCH_RELEASE: release_build.find(BATCH_RELEASE, bench.options.release)}
+    builds = bench.builds(BATCH_RELEASE, part)
     bench.stop()
     (_, rates, _), = compare(bench, builds, [BATCH])
     part.aim(part.add(rates), BATCH_RELEASE, BATCH.goal)

@@ -1,23 +1,29 @@
 """Conditional appends and short reads beside UmaDB, or beside Tephra.
 
 The workload is that of github.com/pyeventsourcing/event-store-benchmark, and appends of
-many events.  Each round has two new stores, and the server that waits for its turn is stopped.
+many events.  The release takes part too.  Each round has new stores, and the servers that wait
+for their turn are stopped.
 """
 
 import collections
 import contextlib
 import functools
 import os
+import pathlib
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
+from contenders import PlainNode
 from load import pass_first_log
+from meter import Meter
+from node import BUILD
 from parts import calls
 from parts.sizes import running
 from processes import family, stopped
 from results import BRIEF_WARM_SECONDS, Part, Row, in_order_of
 from tephra_server import Tephra
 from umadb_server import UmaDB
+from workloads import RELEASE
 
 if TYPE_CHECKING:
     from speed import Bench
@@ -33,15 +39,15 @@ READS = [Case("reads of 10 events, 1 reader", "read", 1, EVENTS, 1.25, 0.5),
 APPENDS = [Case("conditional appends, 1 writer", "expect", 1, 1, 1.5, 1),
            *(Case(f"conditional appends, {n} writers", "expect", n, 1, 1.2, 1)
              for n in (16, 64, 256)),
-           *(Case(f"events in appends of {n}, 16 writers", "bulk", 16, n, None, 1)
-             for n in (64, 512))]
+           *(Case(f"events in appends of {n}, 16 writers", "bulk", 16, n, goal, 1)
+             for n, goal in ((64, None), (512, 1)))]
 
 # call: as Tephra.call()
-Server = collections.namedtuple("Server", "name call pids")
+Server = collections.namedtuple("Server", "name call pid")
 
 
 def measure_umadb(bench: "Bench", part: Part) -> None:
-    for case, row in compare(bench, UmaDB).items():
+    for case, row in compare(bench, UmaDB, bench.builds(RELEASE, part)).items():
         part.judge_ratio(case.label, row, "UmaDB")
         part.add(row)
         if case.goal is not None:
@@ -49,16 +55,16 @@ def measure_umadb(bench: "Bench", part: Part) -> None:
 
 
 def measure_tephra(bench: "Bench", part: Part) -> None:
-    for case, row in compare(bench, Tephra).items():
+    for case, row in compare(bench, Tephra, {"Rill": BUILD}).items():
         part.judge_ratio(case.label, row, "Tephra")
         part.add(row)
 
 
-def compare(bench: "Bench", kind: type) -> dict[Case, Row]:
+def compare(bench: "Bench", kind: type, builds: dict[str, pathlib.Path]) -> dict[Case, Row]:
     bench.stop()
     rows = {case: Row(case.label, "/s") for case in APPENDS + READS}
     for number in range(bench.options.rounds):
-        with new_servers(bench, kind) as servers:
+        with new_servers(bench, kind, builds) as servers:
             for case in READS + APPENDS:
                 take_turns(rows[case], case, in_order_of(number, servers), bench.options.seconds)
     return rows
@@ -69,7 +75,7 @@ def call_by_grpc(port: int, prefix: str, mode: str, clients: int, *more: float) 
 
 
 @contextlib.contextmanager
-def new_servers(bench: "Bench", kind: type) -> Iterator[list[Server]]:
+def new_servers(bench: "Bench", kind: type, builds: dict[str, pathlib.Path]) -> Iterator[list[Server]]:
     with contextlib.ExitStack() as stack:
         rival = kind(bench.new_folder())
         rival.start()
@@ -77,26 +83,31 @@ def new_servers(bench: "Bench", kind: type) -> Iterator[list[Server]]:
         stack.callback(rival.stop)
         call: Callable[..., dict] = (rival.call if kind is Tephra
                                      else functools.partial(call_by_grpc, rival.port, "uma-"))
-        node = stack.enter_context(running(bench))
-        pass_first_log(node)
-        servers = [Server("Rill", functools.partial(call_by_grpc, node.port, ""),
-                          family(node.process.pid)),
-                   Server(kind.__name__, call, [rival.process.pid])]
+        servers = []
+        for name, build in builds.items():
+            node = stack.enter_context(running(bench, PlainNode, build=build))
+            pass_first_log(node)
+            servers.append(Server(name, functools.partial(call_by_grpc, node.port, ""), node.process.pid))
+        servers.append(Server(kind.__name__, call, rival.process.pid))
         for server in servers:
             server.call("fill", FILLERS, 0, STREAMS, EVENTS)
         os.sync()
         yield servers
 
 
-def take_turns(row, case, servers, seconds):
-    for server, other in zip(servers, reversed(servers)):
-        with stopped(other.pids):
-            rate(server, case, BRIEF_WARM_SECONDS)
-            row.add(server.name, rate(server, case, case.length * seconds))
+def take_turns(row: Row, case: Case, servers: list[Server], seconds: float) -> None:
+    for server in servers:
+        with stopped([pid for other in servers if other is not server for pid in family(other.pid)]):
+            load(server, case, BRIEF_WARM_SECONDS)
+            meter = Meter(server.pid)
+            told = load(server, case, case.length * seconds)
+            if case in READS:
+                row.add(server.name, told["calls"] / told["seconds"])
+            else:
+                row.add(server.name, told["events"] / told["seconds"], cost=meter.cost(told["events"]))
 
 
-def rate(server, case, seconds):
-    """Reads, or appended events, a second."""
+def load(server: Server, case: Case, seconds: float) -> dict:
     told = server.call(case.mode, case.clients, seconds, STREAMS, max(case.events, EVENTS))
     assert told["events"] == told["calls"] * case.events, told
-    return told["calls" if case in READS else "events"] / told["seconds"]
+    return told

@@ -9,17 +9,16 @@ import math
 import pathlib
 from typing import TYPE_CHECKING
 
-import release_build
 import workloads
 from contenders import STREAMS
 from load import EVENT_BYTES, pass_first_log
-from node import BUILD
 from results import Part, Row, alternately
-from workloads import RELEASE, Workload, span
+from workloads import Workload, span
 
 if TYPE_CHECKING:
     from speed import Bench
 
+RELEASE = "0.4.0"  # the last without such a log
 MIN_OF_RELEASE, MIN_OF_SHOP = 0.8, 0.5
 
 
@@ -32,7 +31,7 @@ class Case:
 
 
 def measure(bench: "Bench", part: Part) -> None:
-    builds = {"Rill": BUILD, RELEASE: release_build.find(RELEASE, bench.options.release)}
+    builds = bench.builds(RELEASE, part)
     bench.stop()
     for case in cases(bench.options.scale):
         part.aim(part.add(compare(bench, builds, case)), RELEASE, MIN_OF_RELEASE)
@@ -60,7 +59,8 @@ def compare(bench: "Bench", builds: dict[str, pathlib.Path], case: Case) -> Row:
         with workloads.new_node(bench, builds[name]) as node:
             if case.workload.in_flight == 1:
                 pass_first_log(node)  # or the turn would measure flushes of a growing file
-            row.add(name, workloads.fill(node, case.workload, 0, case.events).rate)
+            filled = workloads.fill(node, case.workload, 0, case.events)
+            row.add(name, filled.rate, cost=filled.cost)
     return row
 
 

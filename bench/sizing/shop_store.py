@@ -6,8 +6,6 @@ import json
 import os
 import pathlib
 import random
-import signal
-import subprocess
 from collections.abc import Callable, Iterator
 
 import workloads
@@ -108,22 +106,11 @@ class ShopStore(Node):
     @contextlib.contextmanager
     def appending(self) -> Iterator[Callable[[], Filled]]:
         """An extra load, as fast as the node takes it.  Gives the function that ends it."""
-        def finish() -> Filled:
-            client.send_signal(signal.SIGUSR1)
-            said = client.communicate()[0]
-            if client.returncode != 0:
-                raise RuntimeError(f"the appends failed:\n{said}")
-            return workloads.parse_fill(said)
-
         numbers, before = self.reserve_events(), self.count_entries("$ce-order")
-        with subprocess.Popen(workloads.command(self, self.shop, numbers.start, numbers.stop),
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as client:
-            try:
-                wait_until(lambda: client.poll() or self.count_entries("$ce-order") > before,
-                           TIMEOUT_SECONDS, "the appends have begun")
-                yield finish
-            finally:
-                client.kill()
+        with workloads.appending(self, self.shop, numbers.start, len(numbers)) as finish:
+            wait_until(lambda: self.count_entries("$ce-order") > before, TIMEOUT_SECONDS,
+                       "the first append is stored")
+            yield finish
 
     def evict_files(self) -> None:
         """From the kernel's cache."""

@@ -9,8 +9,8 @@ import workloads
 from events import ADMIN, JSON
 from load import Missing
 from parts import calls
+from parts.grown_shop import file_bytes
 from parts.growth import kill_all, restart
-from parts.shop import file_bytes
 from processes import family
 from sizing.shop_store import TIMEOUT_SECONDS, ShopStore
 from sizing.table import Figure
