@@ -9,7 +9,7 @@ import threading
 import time
 
 from lab import Lab
-from load import EVENT_BYTES, rate, run, wrk_command
+from load import EVENT_BYTES, OWN_BUILD, rate, run, wrk_command
 from netns import PRIVATE, PUBLIC, Client
 from node import BUILD
 
@@ -34,6 +34,9 @@ class DefaultLab(Lab):
         for node in self.nodes:
             node.use(build)
             node.configure(members, cache_mb=CACHE_MB)
+            tether = node.data / "run/worker"  # which 0.5.0 does not have
+            tether.unlink()
+            tether.symlink_to(OWN_BUILD / "launcher/rill-tether")
 
 
 @contextlib.contextmanager

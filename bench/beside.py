@@ -20,7 +20,7 @@ import tempfile
 
 import release_build
 import results
-from load import CLIENTS, HERE, Missing
+from load import HERE, OWN_BUILD, Missing
 from node import BUILD
 from results import Part, Row, alternately
 
@@ -58,7 +58,7 @@ def run_once(build: pathlib.Path, arguments: list[str]) -> dict[str, Part]:
         done = subprocess.run(
             ["setpriv", "--pdeathsig", "TERM", sys.executable, HERE / "run", "speed", *arguments,
              "--rounds=1", "--alone", "--out", out], stdout=subprocess.DEVNULL, check=False,
-            env={**os.environ, "RILL_BUILDDIR": str(build), "RILL_BENCH_CLIENTS": str(CLIENTS)})
+            env={**os.environ, "RILL_BUILDDIR": str(build), "RILL_BENCH_BUILDDIR": str(OWN_BUILD)})
         if done.returncode != 0:
             sys.exit(f"the parts failed with {build}")
         return results.read_json(pathlib.Path(out) / "speed.json")

@@ -146,13 +146,17 @@ class Server:
             raise Refusal(f"{self.address} does not speak TLS.  Add tls=false to the URL") from None
 
     def tls_context(self) -> ssl.SSLContext:
-        try:
-            context = ssl.create_default_context(cafile=self.ca_file)
-        except OSError:
-            raise Refusal(f"tlsCaFile: cannot read a PEM certificate from {self.ca_file}") from None
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.set_alpn_protocols(["h2"])
         if not self.is_verified:
             context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        elif self.ca_file is None:
+            context.load_default_certs()
+        else:
+            try:
+                context.load_verify_locations(self.ca_file)
+            except OSError:
+                raise Refusal(f"tlsCaFile: cannot read a PEM certificate from {self.ca_file}") from None
         return context
 
 

@@ -20,7 +20,9 @@ from events import EVENTS, event, path
 from node import BUILD
 
 HERE = pathlib.Path(__file__).resolve().parent
-CLIENTS = pathlib.Path(os.environ.get("RILL_BENCH_CLIENTS", BUILD / "tests/bench")).resolve()
+# The build of these benchmarks.  BUILD is the one that is measured, which `beside` changes.
+OWN_BUILD = pathlib.Path(os.environ.get("RILL_BENCH_BUILDDIR", BUILD)).resolve()
+CLIENTS = OWN_BUILD / "tests/bench"
 EVENT_BYTES = 300
 PAD = "x" * (EVENT_BYTES - len('{"p":""}'))
 FILLERS = 4
