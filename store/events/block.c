@@ -68,6 +68,16 @@ block_next(struct slice *rest, struct block_record *r)
 	return true;
 }
 
+bool
+block_takes(struct block_fill fill, const struct block_record *r)
+{
+	const size_t limit =
+	    r->stream_id == fill.stream_id ? BLOCK_RUN_BYTES : BLOCK_BYTES;
+
+	return fill.bytes == 0 ||
+	       (fill.bytes < limit && r->event.n <= BLOCK_MAX_SHARED_BYTES);
+}
+
 /* NULL: none is idle. */
 static void *
 take_context(struct context_pool *pool)

@@ -25,7 +25,16 @@
  * A block ends with the record that makes it this long.  Longer ones pack
  * better, but a stream's events lie in as many blocks, and each is unpacked.
  */
-#define BLOCK_BYTES ((size_t)24 << 10)
+#define BLOCK_BYTES ((size_t)6 << 10)
+
+/*
+ * A *run* of events of one stream is mostly read together, so a block may go on
+ * with one until it is this long.  Rill 0.5 made all blocks so long.
+ */
+#define BLOCK_RUN_BYTES ((size_t)24 << 10)
+
+/* A longer event has a block of its own, or its neighbours would be slow. */
+#define BLOCK_MAX_SHARED_BYTES (4 * BLOCK_RUN_BYTES)
 
 /* No block is longer, packed or not: it has room for the largest event. */
 #define BLOCK_MAX_BYTES ((size_t)160 << 20)
@@ -53,6 +62,15 @@ void block_add(struct buf *, const struct block_record *);
  * is none, or it is malformed; only in the first case is *rest empty.
  */
 bool block_next(struct slice *rest, struct block_record *);
+
+/* An unpacked block that is being filled.  All zero at first. */
+struct block_fill {
+	size_t bytes;
+	uint64_t stream_id; /* of its last record */
+};
+
+/* Whether a record goes into this block; if not, it begins the next one. */
+bool block_takes(struct block_fill, const struct block_record *);
 
 /* Add the packed form of some records to a buf.  ERR_NO_MEMORY. */
 enum err block_pack(struct buf *packed, struct slice records);

@@ -15,14 +15,19 @@
 #define MEMORY_PER_CACHE 64
 #define MIN_CACHE_BYTES  ((uint64_t)4 << 20)
 #define MAX_CACHE_BYTES  ((uint64_t)256 << 20)
+#define MISSES           4093 /* a prime */
 #define SHORTCUTS        8
-#define CHAINS           16384
+#define CHAINS           131071 /* a prime */
 
 /*
- * Nearly all blocks fit a *slot* of this size, and slots are reused.  Else each
- * of malloc()'s arenas would in turn grow to the size of the cache.
+ * A block lies in a *slot* of so many steps, and slots are reused.  Else each
+ * of malloc()'s arenas would in turn grow to the size of the cache.  A share of
+ * the cache is left to free slots, so that there mostly is one of the right
+ * size.
  */
-#define SLOT_BYTES (BLOCK_BYTES + BLOCK_BYTES / 8)
+#define STEP_BYTES      512
+#define SIZES           (BLOCK_CACHE_MAX_BLOCK_BYTES / STEP_BYTES + 1)
+#define CACHE_PER_SPARE 32
 
 struct cached_block {
 	struct block_key key;
@@ -45,25 +50,34 @@ LIST_HEAD(chain, cached_block);
 static struct chain chains[CHAINS];
 TAILQ_HEAD(block_list, cached_block);
 static struct block_list by_age = TAILQ_HEAD_INITIALIZER(by_age);
-static struct chain free_slots;
-static uint64_t bytes, max_bytes;
+static struct chain free_slots[SIZES]; /* by their steps */
+static uint64_t bytes, free_bytes, max_bytes;
+static atomic_bool is_full;
+static _Atomic uint64_t misses[MISSES]; /* the ends of blocks turned away */
+
+static size_t
+steps_for(size_t n)
+{
+	return howmany(n, STEP_BYTES);
+}
 
 static size_t
 size_for(size_t n)
 {
-	return sizeof(struct cached_block) + MAX(n, SLOT_BYTES);
+	return sizeof(struct cached_block) + steps_for(n) * STEP_BYTES;
 }
 
-/* NULL: there is none, or it would be too small. */
+/* NULL: there is none. */
 static struct cached_block *
-take_free_slot(size_t n)
+take_free_slot(size_t steps)
 {
-	struct cached_block *b =
-	    n <= SLOT_BYTES ? LIST_FIRST(&free_slots) : NULL;
+	struct cached_block *b = LIST_FIRST(&free_slots[steps]);
 
 	assert(mutex_is_held(&mutex));
-	if (b != NULL)
+	if (b != NULL) {
 		LIST_REMOVE(b, in_chain);
+		free_bytes -= size_for(b->n);
+	}
 	return b;
 }
 
@@ -71,17 +85,25 @@ static void
 free_block(struct cached_block *b)
 {
 	assert(mutex_is_held(&mutex));
-	if (b->n <= SLOT_BYTES)
-		LIST_INSERT_HEAD(&free_slots, b, in_chain);
-	else
-		free(b);
+	LIST_INSERT_HEAD(&free_slots[steps_for(b->n)], b, in_chain);
+	free_bytes += size_for(b->n);
 }
 
+/* The sizes take turns, so those that are no longer asked for run out. */
+static void
+give_back_down_to(uint64_t limit)
+{
+	static size_t steps;
+
+	for (; free_bytes > limit; steps = (steps + 1) % SIZES)
+		free(take_free_slot(steps));
+}
+
+/* Neighbouring blocks get neighbouring chains, which a walk finds warm. */
 static struct chain *
 chain_of(const struct block_key *key)
 {
-	return &chains[(key->last * UINT64_C(0x9e3779b97f4a7c15) >> 32) %
-		       CHAINS];
+	return &chains[key->last % CHAINS];
 }
 
 /* The digest does not choose the chain, so it can be changed in place. */
@@ -179,24 +201,35 @@ find_shortcuts(struct cached_block *b)
 		}
 }
 
-/* Free slots count as room, so a long block gives some back. */
 static struct cached_block *
 allocate_block(size_t n)
 {
 	struct cached_block *b;
-	size_t freed;
+	uint64_t room, share;
 
 	mutex_lock(&mutex);
 	if (max_bytes == 0)
 		max_bytes =
 		    MIN(MAX(memory_limit() / MEMORY_PER_CACHE, MIN_CACHE_BYTES),
 			MAX_CACHE_BYTES);
-	evict_down_to(max_bytes - size_for(n));
-	for (freed = 0; n > SLOT_BYTES && freed < n; freed += SLOT_BYTES)
-		free(take_free_slot(0));
-	b = take_free_slot(n);
+	room = max_bytes - size_for(n);
+	share = room - max_bytes / CACHE_PER_SPARE;
+	if (bytes > share && !is_full)
+		is_full = true;
+	evict_down_to(share);
+	if ((b = take_free_slot(steps_for(n))) == NULL)
+		give_back_down_to(room - bytes);
 	mutex_unlock(&mutex);
 	return b != NULL ? b : malloc(size_for(n));
+}
+
+bool
+block_cache_wants(const struct block_key *key)
+{
+	const uint64_t end = key->last + 1;
+
+	return !is_full ||
+	       atomic_exchange(&misses[key->last % MISSES], end) == end;
 }
 
 /* If two threads add the same block, the older copy ages out. */
@@ -256,11 +289,9 @@ block_cache_release(struct cached_block **bp)
 void
 block_cache_clear(void)
 {
-	struct cached_block *b;
-
 	mutex_lock(&mutex);
 	evict_down_to(0);
-	while ((b = take_free_slot(0)) != NULL)
-		free(b);
+	give_back_down_to(0);
+	is_full = false;
 	mutex_unlock(&mutex);
 }

@@ -12,6 +12,7 @@
 #ifndef STORE_BDB_SEGMENTS_BLOCK_CACHE_H
 #define STORE_BDB_SEGMENTS_BLOCK_CACHE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/slice.h"
@@ -35,6 +36,13 @@ struct cached_block *block_cache_find(const struct block_key *);
  */
 struct cached_block *block_cache_find_moved(
     const struct block_key *, uint64_t own_digest);
+
+/*
+ * Whether a reader should add a block that it has missed.  A full cache wants
+ * only one that was missed twice in a short time: to replace a block costs half
+ * as much as to unpack one, and scattered reads would gain nothing by it.
+ */
+bool block_cache_wants(const struct block_key *);
 
 /*
  * Add a copy of the records.  Unless walk_end is 0, the block is transient, and

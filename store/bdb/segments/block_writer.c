@@ -108,12 +108,13 @@ static struct slice
 cut_block(struct block_writer *w, size_t bytes)
 {
 	const char *start = w->rest.p;
+	struct block_fill fill = {.bytes = bytes};
 	struct slice after = w->rest;
 	struct block_record r;
 
-	while (bytes < BLOCK_BYTES && block_next(&after, &r) &&
-	       (bytes == 0 || r.event.n <= BLOCK_WRITER_MAX_SHARED_BYTES)) {
-		bytes += w->rest.n - after.n;
+	while (block_next(&after, &r) && block_takes(fill, &r)) {
+		fill.bytes += w->rest.n - after.n;
+		fill.stream_id = r.stream_id;
 		w->rest = after;
 	}
 	return slice(start, (size_t)(w->rest.p - start));

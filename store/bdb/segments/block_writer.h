@@ -11,9 +11,6 @@
 #include "store/bdb/txn.h"
 #include "store/events/block.h"
 
-/* A longer event has a block of its own, or its neighbours would be slow. */
-#define BLOCK_WRITER_MAX_SHARED_BYTES (4 * BLOCK_BYTES)
-
 struct block_writer;
 struct segment;
 

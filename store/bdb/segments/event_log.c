@@ -23,7 +23,7 @@
 #define NO_REMOVAL UINT64_MAX
 
 /* So many steps from a block to the next show that a walk will go on. */
-#define LONG_WALK 3
+#define LONG_WALK 8
 
 /* Blocks that a write has fetched besides the one that it has failed on. */
 #define MAX_FETCHED_ALSO 64
@@ -252,7 +252,7 @@ unpack_block(struct txn *tx, struct event_log *log)
 
 	if (e == ERR_OK && log->cached == NULL &&
 	    (e = block_reader_unpack(tx, b, &log->unpacked)) == ERR_OK &&
-	    b->is_packed)
+	    b->is_packed && (log->steps > 0 || block_cache_wants(&b->key)))
 		log->cached =
 		    block_cache_add(&b->key, buf_slice(&log->unpacked),
 			log->steps > 0 ? b->key.last + 1 : 0);

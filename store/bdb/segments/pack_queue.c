@@ -10,7 +10,7 @@
 #include "store/events/block.h"
 
 /* A longer block is not queued, which bounds the memory of the copies. */
-#define MAX_QUEUED_BYTES (4 * BLOCK_BYTES)
+#define MAX_QUEUED_BYTES (4 * BLOCK_RUN_BYTES)
 
 struct queued_block {
 	struct buf records, packed;

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define READ_AHEAD_BLOCKS 16 /* in a batch */
+#define READ_AHEAD_BLOCKS 48 /* in a batch */
 
 struct open_file;
 

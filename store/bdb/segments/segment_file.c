@@ -158,6 +158,24 @@ lower_bound(const uint64_t *positions, size_t n, uint64_t position)
 	return low;
 }
 
+/*
+ * Which block of a piece covers a position.  Its blocks cover about equally
+ * many, and each step of a binary search would miss the processor's cache.
+ */
+static size_t
+find_in_piece(const struct segment_piece *piece, struct segment_block covered,
+    uint64_t position)
+{
+	size_t i = (size_t)((position - covered.first) * piece->n /
+			    (covered.last - covered.first + 1));
+
+	while (piece->last[i] < position)
+		i++;
+	while (i > 0 && piece->last[i - 1] >= position)
+		i--;
+	return i;
+}
+
 static enum err
 load_piece(struct segment_file *f, size_t index)
 {
@@ -198,8 +216,8 @@ segment_file_find(struct segment_file *f, uint64_t position,
 			l->directory_at[0] + index * SEGMENT_RECORD_BYTES},
 		    user);
 	piece = atomic_load(&f->pieces[index]);
-	*block = segment_piece_block(
-	    piece, lower_bound(piece->last, piece->n, position));
+	*block =
+	    segment_piece_block(piece, find_in_piece(piece, *block, position));
 	return ERR_OK;
 }
 

@@ -20,7 +20,7 @@
 #define MAX_WAITING_BYTES ((size_t)32 << 20)
 
 /* Threads are woken for so many blocks at a time. */
-#define BLOCKS_PER_WAKEUP 32
+#define BLOCKS_PER_WAKEUP 96
 
 struct loaded_block {
 	uint64_t first, last;
@@ -37,6 +37,7 @@ struct segment_loader {
 	struct segment_writer *writer; /* NULL: nothing was added */
 	struct segment segment;
 	struct loaded_block filling;
+	uint64_t stream_id; /* of its last record */
 	struct background_task packing, writing;
 	struct buf room; /* in which a thread packs */
 
@@ -215,13 +216,13 @@ add_record(struct segment_loader *l, const struct block_record *r)
 
 	if (position < l->segment.end)
 		return ERR_TAKEN;
-	if ((records->n >= BLOCK_BYTES ||
-		r->event.n > BLOCK_WRITER_MAX_SHARED_BYTES) &&
+	if (!block_takes((struct block_fill){records->n, l->stream_id}, r) &&
 	    (e = end_block(l)) != ERR_OK)
 		return e;
 	if (records->n == 0)
 		buf_reserve(records, BLOCK_BYTES);
 	block_add(records, r);
+	l->stream_id = r->stream_id;
 	l->filling.last = position;
 	l->segment.end = position + 1;
 	return buf_error(records);

@@ -20,9 +20,9 @@
 #include "tests/unit/fixtures/model.h"
 
 /* Ten such events fill a block, and a block fills such a segment. */
-#define EVENT_BYTES (BLOCK_BYTES / 10)
-#define TINY        (BLOCK_BYTES / 2)
-#define ROOMY       (1000 * BLOCK_BYTES)
+#define EVENT_BYTES (BLOCK_RUN_BYTES / 10)
+#define TINY        (BLOCK_RUN_BYTES / 2)
+#define ROOMY       (1000 * BLOCK_RUN_BYTES)
 
 struct census {
 	uint64_t segments, events; /* closed ones */
@@ -270,7 +270,7 @@ a_removal_that_comes_during_a_rewrite_is_kept(void **state)
 {
 	static struct model m;
 	struct meddler d = {*state, &m, .calls = 0};
-	struct reclaim r = {RECLAIM_FULL_SEGMENT, 2 * BLOCK_BYTES,
+	struct reclaim r = {RECLAIM_FULL_SEGMENT, 2 * BLOCK_RUN_BYTES,
 	    remove_copied_events, .arg = &d};
 
 	append(d.f, &m, 30);

@@ -80,6 +80,22 @@ a_full_cache_drops_the_block_that_was_used_longest_ago(void **state)
 }
 
 static void
+a_full_cache_wants_only_a_block_that_is_missed_again(void **state)
+{
+	const struct block_key key = {1, 5, 77}, other = {6, 9, 77};
+	uint64_t i;
+
+	(void)state;
+	assert_true(block_cache_wants(&key));
+	for (i = 1; i <= LARGEST_CACHE / LARGEST_BLOCK; i++)
+		assert_true(add((struct block_key){i, i, 0}, LARGEST_BLOCK));
+	assert_false(block_cache_wants(&key));
+	assert_false(block_cache_wants(&other));
+	assert_true(block_cache_wants(&key));
+	block_cache_clear();
+}
+
+static void
 a_block_that_has_moved_to_a_segment_takes_its_key(void **state)
 {
 	const struct block_key own = {1, 5, 77}, moved = {1, 5, 99};
@@ -147,6 +163,8 @@ main(void)
 	    cmocka_unit_test(a_block_in_use_outlives_the_cache),
 	    cmocka_unit_test(
 		a_full_cache_drops_the_block_that_was_used_longest_ago),
+	    cmocka_unit_test(
+		a_full_cache_wants_only_a_block_that_is_missed_again),
 	    cmocka_unit_test(a_block_that_has_moved_to_a_segment_takes_its_key),
 	    cmocka_unit_test(a_walk_drops_only_transient_blocks),
 	    cmocka_unit_test(

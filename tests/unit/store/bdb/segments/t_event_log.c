@@ -75,8 +75,43 @@ the_write_that_fills_the_tail_packs_it(void **state)
 	expect_shape(*state, (struct shape){.tail_rows = 4});
 	model_expect(*state, &m);
 	model_commit_append(
-	    *state, &m, (struct model_batch){1, 3, BLOCK_BYTES / 10});
+	    *state, &m, (struct model_batch){1, 32, BLOCK_BYTES / 10});
 	expect_shape(*state, (struct shape){.blocks = 1, .tail_rows = 1});
+	model_expect(*state, &m);
+}
+
+static enum err
+append_in_turn(struct txn *tx, struct model *m, void *streams)
+{
+	struct model_batch b = {.n = 1, .size = BLOCK_BYTES};
+	enum err e = ERR_OK;
+
+	while (e == ERR_OK && m->end < BLOCK_RUN_BYTES / BLOCK_BYTES * 2) {
+		b.stream_id = 1 + m->end % *(uint64_t *)streams;
+		e = model_append(tx, m, b);
+	}
+	return e;
+}
+
+static void
+events_of_different_streams_get_short_blocks(void **state)
+{
+	static struct model m;
+
+	assert_int_equal(
+	    model_run(*state, &m, append_in_turn, &(uint64_t){2}), ERR_OK);
+	expect_shape(*state, (struct shape){.blocks = (unsigned int)m.end});
+	model_expect(*state, &m);
+}
+
+static void
+a_run_of_one_stream_gets_long_blocks(void **state)
+{
+	static struct model m;
+
+	assert_int_equal(
+	    model_run(*state, &m, append_in_turn, &(uint64_t){1}), ERR_OK);
+	expect_shape(*state, (struct shape){.blocks = 2});
 	model_expect(*state, &m);
 }
 
@@ -126,7 +161,7 @@ a_cached_block_follows_its_segment_when_that_closes(void **state)
 	static struct model m;
 	struct block_key open, closed;
 
-	model_commit_append(*state, &m, (struct model_batch){1, 40, 900});
+	model_commit_append(*state, &m, (struct model_batch){1, 28, 900});
 	assert_int_equal(
 	    fixture_run(*state, TXN_READ, read_first_block, &open), ERR_OK);
 	assert_true(is_cached(&open));
@@ -348,6 +383,8 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    FIXTURE_TEST(an_empty_log_has_no_event),
 	    FIXTURE_TEST(the_write_that_fills_the_tail_packs_it),
+	    FIXTURE_TEST(events_of_different_streams_get_short_blocks),
+	    FIXTURE_TEST(a_run_of_one_stream_gets_long_blocks),
 	    FIXTURE_TEST(the_largest_event_has_a_block_of_its_own),
 	    FIXTURE_TEST(a_cached_block_follows_its_segment_when_that_closes),
 	    FIXTURE_TEST(positions_without_an_event_are_passed_over),

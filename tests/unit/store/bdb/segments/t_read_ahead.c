@@ -16,9 +16,9 @@
 
 /* Each event fills a block, so a position is the number of its block. */
 #define BLOCKS (4 * READ_AHEAD_BLOCKS)
-#define WALKED 5
+#define WALKED 10
 
-static const struct model_batch all_blocks = {1, BLOCKS, BLOCK_BYTES};
+static const struct model_batch all_blocks = {1, BLOCKS, BLOCK_RUN_BYTES};
 
 static void
 write_segment(struct fixture *f, struct model *m)
@@ -161,8 +161,9 @@ damage_ahead_fails_only_the_read_that_comes_to_it(void **state)
 static enum err
 append_for_readers(struct txn *tx, struct model *m, void *outcome)
 {
-	assert_int_equal(model_append(tx, m,
-			     (struct model_batch){m->end + 1, 8, BLOCK_BYTES}),
+	assert_int_equal(
+	    model_append(
+		tx, m, (struct model_batch){m->end + 1, 8, BLOCK_RUN_BYTES}),
 	    ERR_OK);
 	assert_int_equal(event_log_begin_flush(tx), ERR_OK);
 	return *(enum err *)outcome;
@@ -190,7 +191,7 @@ a_write_may_fail_while_its_blocks_are_packed(void **state)
 	    model_run(*state, &m, append_for_readers, &(enum err){ERR_INVALID}),
 	    ERR_INVALID);
 	model_commit_append(
-	    *state, &m, (struct model_batch){2, 8, BLOCK_BYTES});
+	    *state, &m, (struct model_batch){2, 8, BLOCK_RUN_BYTES});
 	model_expect(*state, &m);
 }
 
