@@ -54,12 +54,17 @@ def is_rate(row: Row, column: str) -> bool:
 
 
 def run_once(build: pathlib.Path, arguments: list[str]) -> dict[str, Part]:
+    environment = {**os.environ, "RILL_BUILDDIR": str(build), "RILL_BENCH_BUILDDIR": str(OWN_BUILD)}
     with tempfile.TemporaryDirectory(prefix="rill-bench.") as out:
-        done = subprocess.run(
-            ["setpriv", "--pdeathsig", "TERM", sys.executable, HERE / "run", "speed", *arguments,
-             "--rounds=1", "--alone", "--out", out], stdout=subprocess.DEVNULL, check=False,
-            env={**os.environ, "RILL_BUILDDIR": str(build), "RILL_BENCH_BUILDDIR": str(OWN_BUILD)})
-        if done.returncode != 0:
+        with subprocess.Popen([sys.executable, HERE / "run", "speed", *arguments, "--rounds=1", "--alone",
+                               "--out", out], stdout=subprocess.DEVNULL, env=environment,
+                              start_new_session=True) as speed:
+            try:
+                speed.wait()
+            finally:
+                speed.terminate()  # its only signal, so that nothing interrupts it while it tidies up
+                speed.wait()
+        if speed.returncode != 0:
             sys.exit(f"the parts failed with {build}")
         return results.read_json(pathlib.Path(out) / "speed.json")
 
