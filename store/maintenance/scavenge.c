@@ -261,9 +261,8 @@ scavenge_next(struct pass *p)
 	const double from = p->s->ratio;
 	enum err e = find_candidates(p);
 	const double events = count_left(&p->plan),
-		     to = MIN(
-			 (double)p->s->streams / (double)(p->walk.expected + 1),
-			 1);
+		     expected = (double)scavenge_walk_expected(&p->walk) + 1,
+		     to = MAX(from, MIN((double)p->s->streams / expected, 1));
 
 	while (e == ERR_OK && p->plan.nstreams > 0) {
 		e = run_plan(p);

@@ -1,7 +1,7 @@
 #include "config.h"
 
+#include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 
 #include "store/access/defaults.h"
 #include "store/bdb/tables/counters.h"
@@ -9,9 +9,20 @@
 #include "store/maintenance/scavenge_walk.h"
 #include "store/settings/retention.h"
 
-/* To look up one stream reads as many pages as to scan so many. */
-#define SCANNED_PER_LOOKUP 64
-#define MAX_LISTED         100000 /* read in one snapshot */
+#define ROWS_AT_ONCE 20000 /* read in one snapshot, and not visited */
+#define IDS_PER_WORD 64
+
+static uint64_t
+bit_of(uint64_t id)
+{
+	return UINT64_C(1) << id % IDS_PER_WORD;
+}
+
+static bool
+is_listed(const struct scavenge_walk *w, uint64_t id)
+{
+	return id < w->id_end && (w->listed[id / IDS_PER_WORD] & bit_of(id));
+}
 
 static enum err
 list_categories(struct txn *tx, struct buf *prefixes)
@@ -32,6 +43,15 @@ list_categories(struct txn *tx, struct buf *prefixes)
 	return ERR_OK;
 }
 
+/* The scan must not have begun. */
+static enum err
+scan_everything(struct scavenge_walk *w)
+{
+	buf_reset(&w->prefixes);
+	buf_add_char(&w->prefixes, '\0');
+	return buf_error(&w->prefixes);
+}
+
 enum err
 scavenge_walk_begin(struct txn *tx, void *walk)
 {
@@ -41,39 +61,66 @@ scavenge_walk_begin(struct txn *tx, void *walk)
 
 	if (e != ERR_OK)
 		return e;
+	free(w->listed);
+	w->listed = calloc(c.stream_id / IDS_PER_WORD + 1, sizeof(*w->listed));
+	if (w->listed == NULL)
+		return ERR_NO_MEMORY;
+	w->id_end = c.stream_id;
+	w->has_list = c.stream_id < WALK_MIN_STREAMS;
+	if (w->visits_all || w->has_list)
+		return scan_everything(w);
 	buf_reset(&w->prefixes);
-	e = w->visits_all || c.stream_id < WALK_MIN_STREAMS
-		? ERR_TOO_LARGE
-		: tbl_scavenge_list_read(tx,
-		      (size_t)MIN(c.stream_id / SCANNED_PER_LOOKUP, MAX_LISTED),
-		      &w->ids);
-	if (e == ERR_TOO_LARGE || e == ERR_CORRUPT) {
-		buf_reset(&w->ids);
-		buf_add_char(&w->prefixes, '\0');
-	} else if (e != ERR_OK ||
-		   (e = list_categories(tx, &w->prefixes)) != ERR_OK) {
-		return e;
-	}
-	w->expected =
-	    w->prefixes.n > 0 ? c.stream_id : w->ids.n / sizeof(uint64_t);
-	return buf_error(&w->prefixes);
+	e = list_categories(tx, &w->prefixes);
+	return e == ERR_OK ? buf_error(&w->prefixes) : e;
+}
+
+uint64_t
+scavenge_walk_expected(const struct scavenge_walk *w)
+{
+	return w->prefixes.n > 0 ? w->id_end : w->nlisted;
+}
+
+/* A tbl_scavenge_list_f.  Streams that are newer than the walk are left out. */
+static enum err
+note_listed(void *walk, uint64_t id)
+{
+	struct scavenge_walk *w = walk;
+
+	if (id >= w->id_end)
+		return ERR_NO_EVENT;
+	w->listed[id / IDS_PER_WORD] |= bit_of(id);
+	w->nlisted++;
+	w->noted = id;
+	return ++w->rows < ROWS_AT_ONCE ? ERR_OK : ERR_TOO_LARGE;
 }
 
 static enum err
-visit_listed(struct txn *tx, struct scavenge_walk *w)
+read_list(struct txn *tx, struct scavenge_walk *w)
+{
+	enum err e = tbl_scavenge_list_each(tx, w->noted, note_listed, w);
+
+	if (e == ERR_CORRUPT)
+		e = scan_everything(w);
+	w->has_list = e == ERR_OK;
+	return e;
+}
+
+/* One that its id does not lead to is left to the scan. */
+static enum err
+visit_listed(struct txn *tx, struct scavenge_walk *w, uint64_t id)
 {
 	char name[STREAM_MAX_META_NAME];
 	struct stream_record r;
-	uint64_t id;
 	size_t n;
 	enum err e;
 
-	memcpy(&id, w->ids.p + w->ids_at, sizeof(id));
 	if ((e = tbl_streams_name(tx, id, name, &n)) == ERR_OK &&
-	    (e = tbl_streams_get(tx, slice(name, n), &r)) == ERR_OK &&
-	    (e = w->each(w->arg, slice(name, n), &r)) == ERR_OK)
-		w->ids_at += sizeof(id);
-	return e == ERR_NO_STREAM ? ERR_CORRUPT : e;
+	    (e = tbl_streams_get(tx, slice(name, n), &r)) == ERR_OK)
+		return w->each(w->arg, slice(name, n), &r);
+	if (e != ERR_NO_STREAM && e != ERR_CORRUPT)
+		return e;
+	w->listed[id / IDS_PER_WORD] &= ~bit_of(id);
+	return scan_everything(w);
 }
 
 /* A tbl_streams_each_f.  ERR_NO_EVENT ends the scan. */
@@ -87,7 +134,11 @@ visit_scanned(void *walk, struct slice name, const struct stream_record *r)
 		return ERR_NO_EVENT;
 	if (name.n > sizeof(w->last))
 		return ERR_CORRUPT;
-	if ((e = w->each(w->arg, name, r)) == ERR_OK)
+	if (!is_listed(w, r->id))
+		e = w->each(w->arg, name, r);
+	else
+		e = ++w->rows < ROWS_AT_ONCE ? ERR_OK : ERR_TOO_LARGE;
+	if (e == ERR_OK)
 		memcpy(w->last, name.p, w->last_len = name.n);
 	return e;
 }
@@ -113,18 +164,24 @@ scan_prefix(struct txn *tx, struct scavenge_walk *w)
 enum err
 scavenge_walk_continue(struct txn *tx, struct scavenge_walk *w)
 {
-	enum err e = ERR_OK;
+	enum err e;
 
-	while (e == ERR_OK && w->ids_at < w->ids.n)
-		e = visit_listed(tx, w);
-	while (e == ERR_OK && w->prefixes_at < w->prefixes.n)
-		e = scan_prefix(tx, w);
-	return e;
+	w->rows = 0;
+	if (!w->has_list && (e = read_list(tx, w)) != ERR_OK)
+		return e;
+	for (; w->next_id <= w->noted; w->next_id++)
+		if (is_listed(w, w->next_id) &&
+		    (e = visit_listed(tx, w, w->next_id)) != ERR_OK)
+			return e;
+	while (w->prefixes_at < w->prefixes.n)
+		if ((e = scan_prefix(tx, w)) != ERR_OK)
+			return e;
+	return ERR_OK;
 }
 
 void
 scavenge_walk_fini(struct scavenge_walk *w)
 {
-	buf_fini(&w->ids);
+	free(w->listed);
 	buf_fini(&w->prefixes);
 }

@@ -1,9 +1,12 @@
 /*
  * scavenge_walk - the streams that a scavenge looks at.
  *
- * Where that is faster than to scan them all, these are only the ones that are
- * listed (store/bdb/tables/scavenge_list.h), and those of the categories
- * that have limits.
+ * First come the listed ones (store/bdb/tables/scavenge_list.h), by their ids.
+ * That is the order of their rows of positions, and about that of their events
+ * and so of the removals: a transaction changes few pages.  Then the categories
+ * that have limits are scanned by name, or all other streams if that is asked.
+ *
+ * It takes a bit of memory for each stream.
  *
  * Only scavenge.c uses it.
  */
@@ -12,7 +15,7 @@
 
 #include "store/bdb/tables/streams.h"
 
-/* A store with fewer is always scanned. */
+/* A store with fewer is only scanned. */
 #define WALK_MIN_STREAMS 4096
 
 struct scavenge_walk {
@@ -21,11 +24,15 @@ struct scavenge_walk {
 	void *arg;
 	bool visits_all;
 
-	uint64_t expected; /* streams; it may turn out to be fewer */
-
 	/* Private. */
-	struct buf ids, prefixes; /* each prefix ends with a NUL */
-	size_t ids_at, prefixes_at;
+	uint64_t *listed; /* a bit for each id below id_end */
+	uint64_t id_end, nlisted;
+	uint64_t noted;      /* the last id whose bit is set */
+	bool has_list;       /* no more of it is to be read */
+	uint64_t next_id;    /* to visit, if it is listed */
+	size_t rows;         /* read in this snapshot, and not visited */
+	struct buf prefixes; /* each ends with a NUL */
+	size_t prefixes_at;
 	char last[STREAM_MAX_META_NAME]; /* visited under the current prefix */
 	size_t last_len;
 };
@@ -34,10 +41,14 @@ struct scavenge_walk {
 enum err scavenge_walk_begin(struct txn *, void *walk);
 
 /*
- * Visit the remaining streams; one may come twice.  An error of the callback is
- * returned, and the next call begins with that stream.  ERR_CORRUPT.
+ * Visit the remaining streams.  An error of the callback is returned, and the
+ * next call begins with that stream.  ERR_TOO_LARGE: enough for one snapshot;
+ * call it again.  ERR_CORRUPT, ERR_NO_MEMORY.
  */
 enum err scavenge_walk_continue(struct txn *, struct scavenge_walk *);
+
+/* How many streams it visits in all; it may turn out to be fewer. */
+uint64_t scavenge_walk_expected(const struct scavenge_walk *);
 
 void scavenge_walk_fini(struct scavenge_walk *);
 

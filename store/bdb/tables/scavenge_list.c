@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <assert.h>
+#include <string.h>
 
 #include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/scavenge_list.h"
@@ -8,13 +9,20 @@
 
 #define PREFIX_SIZE 2
 #define PREFIX      slice("\0\0", PREFIX_SIZE)
+#define KEY_SIZE    (PREFIX_SIZE + VARINT_MOST)
+
+static struct slice
+make_key(unsigned char raw[KEY_SIZE], uint64_t id)
+{
+	memcpy(raw, PREFIX.p, PREFIX_SIZE);
+	return slice(raw, PREFIX_SIZE + tbl_number(raw + PREFIX_SIZE, id).n);
+}
 
 static enum err
 set_listed(struct txn *tx, uint64_t id, bool is_listed)
 {
-	unsigned char raw[PREFIX_SIZE + VARINT_MOST] = {0}, unused;
-	const struct slice key =
-	    slice(raw, PREFIX_SIZE + tbl_number(raw + PREFIX_SIZE, id).n);
+	unsigned char raw[KEY_SIZE], unused;
+	const struct slice key = make_key(raw, id);
 	struct tbl_value v = {.value = &unused, .size = sizeof(unused)};
 	enum err e = tbl_get(tx, TABLE_STREAMS, key, &v);
 
@@ -85,38 +93,36 @@ tbl_scavenge_list_update(
 		    settings_limits(s, r->last, 0).first > r->first));
 }
 
-struct id_list {
-	struct buf *ids;
-	size_t max;
+struct list_walk {
+	tbl_scavenge_list_f *each;
+	void *arg;
 };
 
 /* A tbl_scan_f. */
 static enum err
-add_id(void *arg, struct slice key, struct slice value)
+visit_id(void *arg, struct slice key, struct slice value)
 {
-	const struct id_list *list = arg;
+	const struct list_walk *w = arg;
 	uint64_t id;
 	enum err e;
 
 	(void)value;
 	if (!slice_begins(key, PREFIX))
 		return ERR_NO_EVENT;
-	if (list->ids->n / sizeof(id) == list->max)
-		return ERR_TOO_LARGE;
-	if ((e = tbl_number_read(slice_from(key, PREFIX_SIZE), &id)) != ERR_OK)
-		return e;
-	buf_add(list->ids, &id, sizeof(id));
-	return buf_error(list->ids);
+	e = tbl_number_read(slice_from(key, PREFIX_SIZE), &id);
+	return e == ERR_OK ? w->each(w->arg, id) : e;
 }
 
 enum err
-tbl_scavenge_list_read(struct txn *tx, size_t max, struct buf *ids)
+tbl_scavenge_list_each(
+    struct txn *tx, uint64_t after, tbl_scavenge_list_f *each, void *arg)
 {
+	unsigned char raw[KEY_SIZE];
 	const struct tbl_scan scan = {.table = TABLE_STREAMS,
-	    .from = PREFIX,
-	    .each = add_id,
-	    .arg = &(struct id_list){ids, max}};
+	    .from = make_key(raw, after),
+	    .is_exclusive = true,
+	    .each = visit_id,
+	    .arg = &(struct list_walk){each, arg}};
 
-	buf_reset(ids);
 	return tbl_scan(tx, &scan);
 }

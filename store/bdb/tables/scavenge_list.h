@@ -22,9 +22,11 @@ enum err tbl_scavenge_list_update(
     struct txn *, struct slice name, const struct stream_record *);
 
 /*
- * Put the ids in a buf, as uint64_t.  ERR_TOO_LARGE: there are more than max.
- * ERR_NO_MEMORY.
+ * Call a function for each listed id above `after`, in their order.  Its error
+ * ends the walk and is returned.  ERR_NO_MEMORY.
  */
-enum err tbl_scavenge_list_read(struct txn *, size_t max, struct buf *ids);
+typedef enum err tbl_scavenge_list_f(void *arg, uint64_t id);
+enum err tbl_scavenge_list_each(
+    struct txn *, uint64_t after, tbl_scavenge_list_f *, void *arg);
 
 #endif

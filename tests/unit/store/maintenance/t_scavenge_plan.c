@@ -209,10 +209,8 @@ count_visited(struct fixture *f)
 }
 
 static void
-among_many_streams_it_looks_at_few_and_misses_nothing(void **state)
+add_many_streams(struct fixture *f)
 {
-	struct scavenge all = {.visits_all = true};
-	struct fixture *f = *state;
 	char name[16];
 	int i;
 
@@ -220,18 +218,51 @@ among_many_streams_it_looks_at_few_and_misses_nothing(void **state)
 		snprintf(name, sizeof(name), "s%d", i);
 		fixture_fill(f, name, 1, 10);
 	}
+}
+
+static void
+among_many_streams_it_looks_at_few_and_misses_nothing(void **state)
+{
+	struct scavenge all = {.visits_all = true};
+	struct fixture *f = *state;
+
+	add_many_streams(f);
 	hide_in_every_way(f);
-	assert_int_equal(count_visited(f), 10);
+	assert_int_equal(count_visited(f), 9);
 	assert_int_equal(count_visited(f), 2); /* of the category */
 	assert_int_equal(scavenge_run(f->env, &all), ERR_OK);
 	assert_true(all.streams > WALK_MIN_STREAMS);
 	assert_int_equal(all.events + all.ids, 0);
 }
 
+static bool
+has_removed_nothing(void *unused, const struct scavenge *s)
+{
+	(void)unused;
+	return s->events == 0;
+}
+
+static void
+older_streams_go_first_whatever_their_names(void **state)
+{
+	struct scavenge s = {.go_on = has_removed_nothing, .visits_all = true};
+	struct fixture *f = *state;
+
+	add_many_streams(f);
+	fixture_fill(f, "z", BATCH_MAX_ROWS + 1, 10);
+	fixture_post(f, "a", EXPECT_ANY, "ab");
+	fixture_describe(f, "a", "{\"$maxCount\":1}");
+	fixture_describe(f, "z", "{\"$maxCount\":1}");
+	assert_int_equal(scavenge_run(f->env, &s), ERR_UNAVAILABLE);
+	fixture_describe(f, "a", "{}");
+	assert_string_equal(shown(f, "a"), "ab");
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    FIXTURE_TEST(older_streams_go_first_whatever_their_names),
 	    FIXTURE_TEST(
 		a_stream_that_is_recreated_meanwhile_keeps_its_new_event),
 	    FIXTURE_TEST(a_tombstone_that_comes_meanwhile_keeps_its_bytes),
