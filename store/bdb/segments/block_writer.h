@@ -38,7 +38,8 @@ enum err block_writer_seal(struct txn *);
 
 /*
  * Empty the log, so that it starts again at position 0.  A move does so with
- * the few events that a new store has.  None of them may be left to read.
+ * the few events that a new store has.  None of them may be left to read, and
+ * their removals are flushed (event_log.h).
  */
 enum err block_writer_truncate(struct txn *);
 

@@ -36,6 +36,7 @@ struct event_log {
 	struct block_writer *flushed;  /* it points into pending; or NULL */
 	struct segment_loader *loader; /* takes them instead; or NULL */
 	bool has_removed;              /* events, since the last append */
+	struct buf gone; /* positions whose removals are still to be written */
 
 	/* The block that was read last, and where to go on in it. */
 	bool has_block;
@@ -84,6 +85,7 @@ event_log_forget(struct txn *tx)
 	block_writer_free(&log->writer);
 	block_writer_free(&log->flushed);
 	buf_fini(&log->pending);
+	buf_fini(&log->gone);
 	buf_fini(&log->block.bytes);
 	buf_fini(&log->unpacked);
 	buf_fini(&log->replacement);
@@ -108,14 +110,41 @@ event_log_begin_flush(struct txn *tx)
 	return e;
 }
 
+static int
+compare_positions(const void *first, const void *second)
+{
+	const uint64_t a = *(const uint64_t *)first,
+		       b = *(const uint64_t *)second;
+
+	return (a > b) - (a < b);
+}
+
+/* Events are removed by stream, but their rows go in the order of keys. */
+static enum err
+write_removals(struct txn *tx, struct event_log *log)
+{
+	uint64_t *positions = (void *)log->gone.p;
+	const size_t n = log->gone.n / sizeof(*positions);
+	enum err e = buf_error(&log->gone);
+
+	if (e != ERR_OK || n == 0)
+		return e;
+	qsort(positions, n, sizeof(*positions), compare_positions);
+	e = tbl_segments_put_removals(tx, positions, n);
+	buf_reset(&log->gone);
+	return e;
+}
+
 enum err
 event_log_flush(struct txn *tx)
 {
 	struct event_log *log = tx->event_log;
-	enum err e = ERR_OK;
+	enum err e;
 
-	if (log == NULL || log->pending.n == 0)
+	if (log == NULL)
 		return ERR_OK;
+	if ((e = write_removals(tx, log)) != ERR_OK || log->pending.n == 0)
+		return e;
 	if (log->writer == NULL)
 		e = block_writer_begin(
 		    &log->writer, tx, buf_slice(&log->pending), false);
@@ -209,22 +238,36 @@ event_log_append(struct txn *tx, const struct block_record *r)
 						  : event_log_flush(tx);
 }
 
+static enum err
+put_replacement(struct txn *tx, uint64_t position, const struct block_record *r)
+{
+	struct buf value = {0};
+	enum err e;
+
+	block_add(&value, r);
+	if ((e = buf_error(&value)) == ERR_OK)
+		e = tbl_segments_put_removal(tx, position, buf_slice(&value));
+	buf_fini(&value);
+	return e;
+}
+
 enum err
 event_log_remove(
     struct txn *tx, uint64_t position, const struct block_record *replacement)
 {
-	struct buf value = {0};
 	struct event_log *log;
 	enum err e = enter_log(tx, &log);
 
-	if (replacement != NULL)
-		block_add(&value, replacement);
-	if (e == ERR_OK && (e = buf_error(&value)) == ERR_OK)
-		e = tbl_segments_put_removal(tx, position, buf_slice(&value));
-	buf_fini(&value);
 	forget_removals(log);
 	log->has_removed = true;
-	return e;
+	if (e != ERR_OK)
+		return e;
+	if (replacement != NULL)
+		return (e = write_removals(tx, log)) == ERR_OK
+			   ? put_replacement(tx, position, replacement)
+			   : e;
+	buf_add(&log->gone, &position, sizeof(position));
+	return buf_error(&log->gone);
 }
 
 /* *cached is NULL if the cache lacks the packed block. */
@@ -390,8 +433,10 @@ static enum err
 find_removal(struct txn *tx, struct event_log *log, uint64_t from)
 {
 	uint64_t at = from;
-	enum err e = tbl_segments_next_removal(tx, &at, &log->replacement);
+	enum err e = write_removals(tx, log);
 
+	if (e == ERR_OK)
+		e = tbl_segments_next_removal(tx, &at, &log->replacement);
 	if (e != ERR_OK && e != ERR_NO_EVENT) {
 		forget_removals(log);
 		return e;

@@ -81,7 +81,10 @@ enum err event_log_flush(struct txn *);
  */
 void event_log_list_flushed(const struct txn *, struct buf *);
 
-/* Hide the event at a position, or, unless it is NULL, show this instead. */
+/*
+ * Hide the event at a position, or, unless it is NULL, show this instead.  The
+ * table of segments has that at the latest after event_log_flush().
+ */
 enum err event_log_remove(
     struct txn *, uint64_t position, const struct block_record *replacement);
 

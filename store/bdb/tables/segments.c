@@ -7,6 +7,7 @@
 #include "lib/be.h"
 #include "store/bdb/segments/segment_array.h"
 #include "store/bdb/segments/segment_format.h"
+#include "store/bdb/tables/bulk.h"
 #include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/segments.h"
 #include "store/bdb/tables/tbl.h"
@@ -222,6 +223,20 @@ tbl_segments_put_removal(
 
 	return tbl_put(
 	    tx, TABLE_SEGMENTS, make_key(key, REMOVAL, position), replacement);
+}
+
+enum err
+tbl_segments_put_removals(struct txn *tx, const uint64_t *positions, size_t n)
+{
+	unsigned char key[KEY_SIZE];
+	struct tbl_bulk bulk;
+	size_t i;
+
+	tbl_bulk_begin(&bulk, tx, TABLE_SEGMENTS);
+	for (i = 0; i < n; i++)
+		tbl_bulk_put(
+		    &bulk, make_key(key, REMOVAL, positions[i]), slice("", 0));
+	return tbl_bulk_end(&bulk);
 }
 
 enum err

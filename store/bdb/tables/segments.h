@@ -60,6 +60,10 @@ enum err tbl_segments_forget_replaced(struct txn *, const struct segment *);
 enum err tbl_segments_put_removal(
     struct txn *, uint64_t position, struct slice replacement);
 
+/* The same for many events that are gone; fastest if their positions rise. */
+enum err tbl_segments_put_removals(
+    struct txn *, const uint64_t *positions, size_t n);
+
 /*
  * Find the first removal from *position on, and put its value in the buf.
  * ERR_NO_EVENT: there is none.  ERR_NO_MEMORY, ERR_CORRUPT.

@@ -290,6 +290,8 @@ empty_log(struct txn *tx, struct model *m, void *unused)
 	(void)unused;
 	while (m->end > 0 && e == ERR_OK)
 		e = model_change(tx, m, --m->end, MODEL_REMOVED);
+	if (e == ERR_OK)
+		e = event_log_flush(tx);
 	return e == ERR_OK ? block_writer_truncate(tx) : e;
 }
 
