@@ -35,7 +35,8 @@ pace_write(struct pace *p, txn_body_f *body, void *arg)
 {
 	struct paced_write w = {.body = body, .arg = arg};
 	const int percent = p->is_local ? LOCAL_PAUSE_PERCENT : PAUSE_PERCENT;
-	int64_t ms;
+	const int64_t asked_us = clock_mono_us();
+	int64_t us;
 	enum err e;
 
 	if (!p->is_local && !disk_space_allows_upkeep(p->env, 0))
@@ -46,7 +47,9 @@ pace_write(struct pace *p, txn_body_f *body, void *arg)
 	if (e != ERR_OK || w.counters.position == p->position)
 		return e;
 	p->position = w.counters.position;
-	ms = (clock_mono_us() - w.locked_us) * percent / 100 / 1000 + 1;
-	clock_sleep_ms(MIN(ms, MAX_PAUSE_MS));
+	/* Appends also had the writer while this write waited for it. */
+	us = (clock_mono_us() - w.locked_us) * percent / 100 -
+	     (w.locked_us - asked_us);
+	clock_sleep_ms(MIN(MAX(us, 0) / 1000 + 1, MAX_PAUSE_MS));
 	return ERR_OK;
 }

@@ -1,8 +1,9 @@
 /*
  * pace - the writes of a background job, which share the writer with appends.
  *
- * While others append, each write is followed by a longer pause.  So appends
- * keep more than half of the writer's time.
+ * While others append, each write is followed by a pause.  With its wait for
+ * the lock, that is as long or longer.  So appends keep at least half of the
+ * writer's time.
  */
 #ifndef STORE_MAINTENANCE_PACE_H
 #define STORE_MAINTENANCE_PACE_H

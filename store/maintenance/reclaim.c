@@ -28,9 +28,12 @@
 /* A run ends once it has so many, since its rewrite keeps them in memory. */
 #define ENOUGH_REMOVALS 500000
 
-/* Rows of the open segment that one transaction deletes; appends wait for it.
+/*
+ * What one transaction deletes of the open segment, while appends wait.  A row
+ * itself takes as long as so many of its bytes.
  */
-#define DELETED_AT_ONCE 64
+#define DELETED_AT_ONCE_BYTES ((uint64_t)2 << 20)
+#define BYTES_PER_ROW         2048
 
 struct open_segment {
 	uint64_t first, end; /* end is after its last packed row */
@@ -152,15 +155,15 @@ delete_closed_rows(struct txn *tx, void *has_more)
 {
 	struct counters counters;
 	struct open_row row;
-	uint64_t end;
-	unsigned int n;
+	uint64_t end, bytes;
 	enum err e;
 
 	*(bool *)has_more = false;
 	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK ||
 	    (e = tbl_segments_end(tx, &end)) != ERR_OK)
 		return e;
-	for (n = 0; n < DELETED_AT_ONCE; n++) {
+	for (bytes = 0; bytes < DELETED_AT_ONCE_BYTES;
+	     bytes += row.bytes + BYTES_PER_ROW) {
 		e = tbl_open_segment_find(tx, 0, &row, NULL);
 		if (e != ERR_OK || row.last >= end)
 			return e == ERR_NO_EVENT ? ERR_OK : e;
