@@ -17,6 +17,11 @@
 /* In one transaction, for which appends wait. */
 #define REMOVALS_AT_ONCE 2048
 
+/* Of blocks.  The end of each transaction queues for a mutex with the writer.
+ */
+#define READ_AT_ONCE       64
+#define READ_AT_ONCE_BYTES ((uint64_t)256 << 10)
+
 /* Shorter blocks are joined with their neighbours. */
 #define MIN_COPIED_BYTES (BLOCK_BYTES / 2)
 
@@ -25,16 +30,21 @@ struct removal {
 	uint32_t bytes, hash; /* of its replacement */
 };
 
+struct source_block {
+	struct stored_block stored;
+	struct buf records;
+};
+
 struct copier {
 	struct env *env;
 	struct rewrite *rewrite;
 	struct segment_writer *writer;
 	struct pack_queue *output; /* in front of the writer */
-	uint64_t next;             /* position */
 
-	struct stored_block block;
-	struct buf records; /* of that block */
-	struct buf kept;    /* records that wait for their block to fill */
+	struct source_block blocks[READ_AT_ONCE];
+	size_t nread, ncopied;
+	uint64_t next;   /* the position after the copied ones */
+	struct buf kept; /* records that wait for their block to fill */
 
 	/* The next removals, each followed by its replacement. */
 	struct buf queue;
@@ -136,17 +146,17 @@ write_kept(struct copier *c, size_t n)
 
 /* Add what is left of the block's records to those that are kept. */
 static enum err
-filter_block(struct copier *c, bool *is_intact)
+filter_block(struct copier *c, const struct source_block *b, bool *is_intact)
 {
-	struct slice rest = buf_slice(&c->records), replacement = {0};
+	struct slice rest = buf_slice(&b->records), replacement = {0};
 	struct block_record r;
 	uint64_t position;
 	enum err e;
 
 	for (*is_intact = true; block_next(&rest, &r);) {
 		position = block_record_position(&r);
-		if (position < c->block.key.first ||
-		    position > c->block.key.last)
+		if (position < b->stored.key.first ||
+		    position > b->stored.key.last)
 			return ERR_CORRUPT;
 		e = take_removals(c, position, &replacement);
 		if (e == ERR_NO_EVENT) {
@@ -161,43 +171,92 @@ filter_block(struct copier *c, bool *is_intact)
 	return rest.n == 0 ? buf_error(&c->kept) : ERR_CORRUPT;
 }
 
-/* A txn_body_f. */
 static enum err
-read_block(struct txn *tx, void *arg)
+read_block(struct txn *tx, const struct rewrite *w, struct source_block *b)
 {
-	struct copier *c = arg;
-	const struct block_key *key = &c->block.key;
-	enum err e = block_reader_find(tx, c->next, &c->block);
+	const struct block_key *key = &b->stored.key;
+	enum err e = block_reader_find(tx, w->reached, &b->stored);
 
 	if (e == ERR_OK &&
-	    (key->first != c->next || key->last >= c->rewrite->segment.end))
+	    (key->first != w->reached || key->last >= w->segment.end))
 		e = ERR_CORRUPT;
 	if (e == ERR_OK)
-		e = block_reader_unpack(tx, &c->block, &c->records);
-	block_reader_release(&c->block);
+		e = block_reader_unpack(tx, &b->stored, &b->records);
+	block_reader_release(&b->stored);
 	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
 }
 
+static void
+source_block_fini(struct source_block *b)
+{
+	buf_fini(&b->stored.bytes);
+	buf_fini(&b->records);
+}
+
+/* A txn_body_f.  It reads little beyond a segment that max_bytes will end. */
 static enum err
-copy_block(struct copier *c)
+read_blocks(struct txn *tx, void *arg)
+{
+	struct copier *c = arg;
+	struct rewrite *w = c->rewrite;
+	const uint64_t enough =
+	    w->max_bytes == 0
+		? READ_AT_ONCE_BYTES
+		: MIN(READ_AT_ONCE_BYTES, w->max_bytes / READ_AT_ONCE);
+	struct source_block *b;
+	uint64_t bytes = 0;
+	enum err e;
+
+	w->reached = c->next;
+	c->nread = c->ncopied = 0;
+	do {
+		b = &c->blocks[c->nread++];
+		if ((e = read_block(tx, w, b)) != ERR_OK)
+			return e;
+		w->reached = b->stored.key.last + 1;
+		bytes += b->records.n;
+	} while (c->nread < READ_AT_ONCE && bytes < enough &&
+		 w->reached < w->segment.end);
+	return ERR_OK;
+}
+
+static enum err
+copy_block(struct copier *c, const struct source_block *b)
 {
 	const size_t waiting = c->kept.n;
 	bool is_intact;
-	enum err e;
+	enum err e = filter_block(c, b, &is_intact);
 
-	if ((e = txn_run_once(c->env, TXN_READ, read_block, c)) != ERR_OK ||
-	    (e = filter_block(c, &is_intact)) != ERR_OK)
+	if (e != ERR_OK)
 		return e;
-	c->next = c->block.key.last + 1;
-	if (!is_intact || !c->block.is_packed ||
-	    c->records.n < MIN_COPIED_BYTES)
+	c->next = b->stored.key.last + 1;
+	if (!is_intact || !b->stored.is_packed ||
+	    b->records.n < MIN_COPIED_BYTES)
 		return c->kept.n < BLOCK_BYTES ? ERR_OK
 					       : write_kept(c, c->kept.n);
 	c->kept.n = waiting;
 	if ((e = write_kept(c, waiting)) != ERR_OK)
 		return e;
 	return pack_queue_add(
-	    c->output, buf_slice(&c->records), c->block.stored);
+	    c->output, buf_slice(&b->records), b->stored.stored);
+}
+
+/* The buffers of a long block are freed, or all might grow to its size. */
+static enum err
+copy_next(struct copier *c)
+{
+	struct source_block *b;
+	enum err e;
+
+	if (c->ncopied == c->nread &&
+	    (e = txn_run_once(c->env, TXN_READ, read_blocks, c)) != ERR_OK)
+		return e;
+	b = &c->blocks[c->ncopied++];
+	if ((e = copy_block(c, b)) != ERR_OK)
+		c->rewrite->reached = c->next;
+	if (b->records.n > READ_AT_ONCE_BYTES)
+		source_block_fini(b);
+	return e;
 }
 
 static enum err
@@ -210,7 +269,7 @@ copy_blocks(struct copier *c)
 	while (
 	    e == ERR_OK && c->next < w->segment.end &&
 	    (w->max_bytes == 0 || pack_queue_written(c->output) < w->max_bytes))
-		e = w->proceed == NULL || w->proceed(w->arg) ? copy_block(c)
+		e = w->proceed == NULL || w->proceed(w->arg) ? copy_next(c)
 							     : ERR_UNAVAILABLE;
 	if (e != ERR_OK || (e = write_kept(c, c->kept.n)) != ERR_OK ||
 	    (e = pack_queue_flush(c->output)) != ERR_OK)
@@ -229,17 +288,17 @@ rewrite_segment(struct env *env, struct rewrite *w)
 	    .next = w->segment.first,
 	    .queue_end = w->segment.first};
 	enum err e = segment_writer_new(&c.writer, env_dir(env));
+	size_t i;
 
 	assert(w->segment.first < w->segment.end);
 	c.output = pack_queue_new(c.writer);
 	if (e == ERR_OK && (e = copy_blocks(&c)) == ERR_OK)
 		e = segment_writer_finish(c.writer, &w->segment);
-	w->reached = c.next;
 	w->is_written = e == ERR_OK;
 	pack_queue_free(&c.output);
 	segment_writer_free(&c.writer);
-	buf_fini(&c.block.bytes);
-	buf_fini(&c.records);
+	for (i = 0; i < READ_AT_ONCE; i++)
+		source_block_fini(&c.blocks[i]);
 	buf_fini(&c.kept);
 	buf_fini(&c.queue);
 	/* The blocks of a log that has started again only seem damaged. */

@@ -25,7 +25,7 @@ struct rewrite {
 	uint64_t truncations; /* see block_writer_truncations() */
 	bool (*proceed)(void *arg); /* or NULL */
 	void *arg;
-	uint64_t reached; /* out: the position below which it has copied all */
+	uint64_t reached; /* out: the position below which all could be read */
 	bool is_written;  /* out: the file is complete */
 	struct buf applied; /* private: the removals that it has taken in */
 };

@@ -1,10 +1,10 @@
 /*
- * pack_queue - blocks on their way to a segment_writer, packed on two
- * processors.
+ * pack_queue - blocks on their way to a segment_writer, packed and written on
+ * other processors.
  *
- * Packing is most of the work of a rewrite.  One batch of blocks is packed in
- * the background while the caller writes the previous one and fills the next.
- * The caller then packs what is left of it.  Blocks keep their order.
+ * That is three quarters of the work of a rewrite.  Each batch of blocks gets a
+ * thread, which packs them, and writes them when its turn has come.  So blocks
+ * keep their order.  The caller fills the next batch meanwhile.
  *
  * Errors are ERR_NO_MEMORY and those of segment_writer_add(), and may be about
  * an earlier block.  After one, only pack_queue_free() may be called.
@@ -14,11 +14,11 @@
 
 #include "store/bdb/segments/segment_file.h"
 
-#define PACK_QUEUE_BATCH_BLOCKS 64
+#define PACK_QUEUE_BATCH_BYTES ((size_t)1 << 20) /* of records */
 
 struct pack_queue;
 
-/* The writer is borrowed, and only ever called on the caller's thread. */
+/* The writer is borrowed.  Others may use it after a flush. */
 struct pack_queue *pack_queue_new(struct segment_writer *);
 
 /* Add a copy of a block.  If packed is empty, the queue packs the records. */
@@ -28,10 +28,10 @@ enum err pack_queue_add(
 /* Give the writer all blocks that are still queued. */
 enum err pack_queue_flush(struct pack_queue *);
 
-/* The packed bytes that the writer has been given so far. */
+/* The packed bytes that the writer has been given; exact after a flush. */
 uint64_t pack_queue_written(const struct pack_queue *);
 
-/* Drops what is still queued.  Accepts NULL inside. */
+/* What is still queued may be dropped.  Accepts NULL inside. */
 void pack_queue_free(struct pack_queue **);
 
 #endif

@@ -91,13 +91,12 @@ create_draft(struct segment_writer *w)
 	return db->open(db, NULL, path, NULL, DB_QUEUE, DB_CREATE, 0600);
 }
 
-/* Write the pages in the cache, and wait until the disk has taken them. */
+/* Give the disk the pages in the cache, once it has taken the previous ones. */
 static int
 write_behind(struct segment_writer *w)
 {
-	const unsigned int flags = SYNC_FILE_RANGE_WAIT_BEFORE |
-				   SYNC_FILE_RANGE_WRITE |
-				   SYNC_FILE_RANGE_WAIT_AFTER;
+	const unsigned int flags =
+	    SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE;
 	DB_ENV *env = w->db->get_env(w->db);
 	int written, r = env->memp_trickle(env, 100, &written);
 

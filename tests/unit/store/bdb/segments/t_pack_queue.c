@@ -4,8 +4,10 @@
 #include "store/events/block.h"
 #include "tests/unit/fixtures/store.h"
 
-#define BLOCKS      (5 * PACK_QUEUE_BATCH_BLOCKS + 3)
-#define LARGE_BYTES (5 * BLOCK_BYTES)
+#define DATA_BYTES   20000
+#define BATCH_BLOCKS (PACK_QUEUE_BATCH_BYTES / DATA_BYTES)
+#define BLOCKS       (9 * BATCH_BLOCKS + 3)
+#define LARGE_BYTES  (PACK_QUEUE_BATCH_BYTES + 1)
 
 struct output {
 	struct segment_writer *writer;
@@ -35,7 +37,8 @@ add_block(const struct output *o, uint64_t position)
 {
 	static const char data[LARGE_BYTES];
 	const struct event ev = {.type = slice_str("t"),
-	    .data = slice(data, position == BLOCKS / 2 ? LARGE_BYTES : 1000)};
+	    .data =
+		slice(data, position == BLOCKS / 2 ? LARGE_BYTES : DATA_BYTES)};
 	struct buf records = {0}, packed = {0};
 	struct new_event ne;
 	enum err e;
@@ -80,17 +83,20 @@ every_block_reaches_the_file_in_order(void **state)
 	close_output(&o);
 }
 
-/* The second batch is being packed when the first one fails. */
+/* The first batch fails on its own thread, and the second is not written. */
 static void
 a_block_that_the_writer_refuses_fails_a_later_call(void **state)
 {
 	struct output o = open_output(*state);
 	uint64_t position;
+	enum err e = ERR_OK;
 
 	assert_int_equal(add_block(&o, 2), ERR_OK);
-	for (position = 1; position < PACK_QUEUE_BATCH_BLOCKS + 9; position++)
-		assert_int_equal(add_block(&o, position), ERR_OK);
-	assert_int_equal(pack_queue_flush(o.queue), ERR_CORRUPT);
+	for (position = 1; position < BATCH_BLOCKS + 9 && e == ERR_OK;
+	     position++)
+		e = add_block(&o, position);
+	assert_int_equal(
+	    e == ERR_OK ? pack_queue_flush(o.queue) : e, ERR_CORRUPT);
 	close_output(&o);
 }
 
