@@ -29,8 +29,9 @@
 #define MAX_ROUNDS          4
 #define SHORT_CHECKPOINT_MS 200
 
-#define THROTTLE_LOCKED_MS 100
-#define THROTTLE_FREE_MS   20
+/* Appends get a turn or two in between, so none waits for long. */
+#define THROTTLE_LOCKED_MS 20
+#define THROTTLE_FREE_MS   1
 
 /* One that has died keeps its slot, so the custodian notices it. */
 static enum err

@@ -45,6 +45,9 @@
 #define DEBUG_AT_LENGTH   16
 #define DEBUG_OTHER_BYTES 36
 
+#define PADDING_BYTES    (UINT32_C(1) << 20)
+#define PADDING_PAUSE_MS 1
+
 #define RENEW_TRIES 10
 
 /*
@@ -171,18 +174,12 @@ env_remove_logs(
 	return ERR_OK;
 }
 
-/*
- * Each record is as long as the log's buffer, and so overwrites all of it. The
- * library has no call that ends a file.  *file gets the new one's number.
- */
+/* Log and flush a record of so many bytes, which says nothing. */
 static int
-pad_log(DB_ENV *h, uint32_t *file)
+put_padding(DB_ENV *h, uint32_t bytes, DB_LSN *lsn)
 {
-	const uint32_t type = DEBUG_RECORD,
-		       length = ENV_LOG_BUFFER_BYTES - DEBUG_OTHER_BYTES;
-	DBT record = {.data = xcalloc(1, ENV_LOG_BUFFER_BYTES),
-	    .size = ENV_LOG_BUFFER_BYTES};
-	DB_LSN first = {0}, lsn = {0};
+	const uint32_t type = DEBUG_RECORD, length = bytes - DEBUG_OTHER_BYTES;
+	DBT record = {.data = xcalloc(1, bytes), .size = bytes};
 	int r;
 
 	memcpy(record.data, &type, sizeof(type));
@@ -190,10 +187,26 @@ pad_log(DB_ENV *h, uint32_t *file)
 	/* env_io.c takes a long run of zeros for the end of the log. */
 	((char *)record.data)[DEBUG_AT_LENGTH + sizeof(length) + length - 1] =
 	    '.';
-	r = h->log_put(h, &first, &record, DB_FLUSH);
-	while (r == 0 && lsn.file <= first.file)
-		r = h->log_put(h, &lsn, &record, DB_FLUSH);
+	r = h->log_put(h, lsn, &record, DB_FLUSH);
 	free(record.data);
+	return r;
+}
+
+/*
+ * The library has no call that ends a file.  The first record is as long as the
+ * log's buffer, and so overwrites all of it.  The others are short and leave
+ * gaps in time, since writers wait for each.  *file gets the new one's number.
+ */
+static int
+pad_log(DB_ENV *h, uint32_t *file)
+{
+	DB_LSN first = {0}, lsn = {0};
+	int r = put_padding(h, ENV_LOG_BUFFER_BYTES, &first);
+
+	while (r == 0 && lsn.file <= first.file) {
+		clock_sleep_ms(PADDING_PAUSE_MS);
+		r = put_padding(h, PADDING_BYTES, &lsn);
+	}
 	*file = lsn.file;
 	return r;
 }
