@@ -41,6 +41,17 @@ def test_answers_tell_their_appends(batch):
     assert {batch.answer().correlation.text for _ in range(500)} == sent
 
 
+def test_calls_that_share_commits_each_get_their_own_answers(client: Client) -> None:
+    name = new_name("batch")
+    with Batch(client) as one, Batch(client) as other:
+        sent: dict[Batch, set[str]] = {one: set(), other: set()}
+        for _ in range(300):
+            for batch, ids in sent.items():
+                ids.add(batch.send(part(name, event())).text)
+        for batch, ids in sent.items():
+            assert {batch.answer().correlation.text for _ in ids} == ids
+
+
 def test_an_id_in_bits_is_answered_in_bits(batch):
     request = part(new_name("batch"), event())
     request.correlation.CopyFrom(pb.Uuid(bits=pb.UuidBits(high=-5, low=7)))
