@@ -25,7 +25,7 @@
  * A block ends with the record that makes it this long.  Longer ones pack
  * better, but a stream's events lie in as many blocks, and each is unpacked.
  */
-#define BLOCK_BYTES ((size_t)6 << 10)
+#define BLOCK_BYTES ((size_t)8 << 10)
 
 /*
  * A *run* of events of one stream is mostly read together, so a block may go on

@@ -23,7 +23,7 @@
 #define NO_REMOVAL UINT64_MAX
 
 /* So many steps from a block to the next show that a walk will go on. */
-#define LONG_WALK 8
+#define LONG_WALK 5
 
 /* Blocks that a write has fetched besides the one that it has failed on. */
 #define MAX_FETCHED_ALSO 64
@@ -306,7 +306,8 @@ unpack_block(struct txn *tx, struct event_log *log)
 
 /*
  * A long read takes a transaction for each page.  The transient block that it
- * begins with is where the one before it ended.
+ * begins with is where the one before it ended.  A block that was read ahead
+ * shows such a walk too.
  */
 static void
 look_ahead(struct event_log *log, bool is_forward)
@@ -316,7 +317,8 @@ look_ahead(struct event_log *log, bool is_forward)
 	if (log->cached == NULL)
 		return;
 	walk_end = block_cache_walk_end(log->cached);
-	if (log->steps == 0 && walk_end > 0)
+	if (log->steps < LONG_WALK &&
+	    walk_end > (log->steps == 0 ? 0 : log->block.key.last + 1))
 		log->steps = LONG_WALK;
 	else if (log->steps >= LONG_WALK && is_forward &&
 		 log->block.file != NULL)

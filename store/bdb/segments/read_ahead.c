@@ -15,6 +15,8 @@ static struct {
 	struct open_file *file;
 	struct segment_block blocks[READ_AHEAD_BLOCKS];
 	size_t n;
+	atomic_size_t claimed; /* of those blocks; it may pass n */
+	atomic_uint users;     /* the task, and the readers that help it */
 	struct background_task task;
 } batch = {.task = {.run = unpack_batch}};
 
@@ -54,18 +56,45 @@ unpack_block(
 	return true;
 }
 
+/* False: it has ended, or the next one is still being planned. */
+static bool
+join_batch(void)
+{
+	unsigned int users = atomic_load(&batch.users);
+
+	while (users > 0 &&
+	       !atomic_compare_exchange_weak(&batch.users, &users, users + 1))
+		continue;
+	return users > 0;
+}
+
+static void
+leave_batch(void)
+{
+	if (atomic_fetch_sub(&batch.users, 1) == 1)
+		end_batch();
+}
+
+static void
+unpack_unclaimed(void)
+{
+	struct buf packed = {0}, records = {0};
+	size_t i;
+
+	do
+		i = atomic_fetch_add(&batch.claimed, 1);
+	while (
+	    i < batch.n && unpack_block(&batch.blocks[i], &packed, &records));
+	buf_fini(&packed);
+	buf_fini(&records);
+}
+
 static void
 unpack_batch(void *unused)
 {
-	struct buf packed = {0}, records = {0};
-	size_t i = 0;
-
 	(void)unused;
-	while (i < batch.n && unpack_block(&batch.blocks[i], &packed, &records))
-		i++;
-	buf_fini(&packed);
-	buf_fini(&records);
-	end_batch();
+	unpack_unclaimed();
+	leave_batch();
 }
 
 /*
@@ -106,15 +135,23 @@ read_ahead_start(struct open_file *f, uint64_t position)
 		return;
 	batch.file = open_file_share(f);
 	plan_batch(position);
+	atomic_store(&batch.claimed, 0);
+	atomic_store(&batch.users, 1);
 	if (batch.n == 0 || !background_task_offer(&batch.task))
-		end_batch();
+		leave_batch();
 }
 
+/* The read of a stub would note its miss as that of the reader's thread. */
 bool
 read_ahead_await(uint64_t position)
 {
 	if (position < batch.first || position >= batch.end)
 		return false;
+	if (join_batch()) {
+		if (!segment_file_is_stub(batch.file->file))
+			unpack_unclaimed();
+		leave_batch();
+	}
 	background_task_wait(&batch.task);
 	return true;
 }

@@ -12,14 +12,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define READ_AHEAD_BLOCKS 48 /* in a batch */
+#define READ_AHEAD_BLOCKS 40 /* in a batch */
 
 struct open_file;
 
 /* Begin a batch at a position, with the blocks that the cache lacks. */
 void read_ahead_start(struct open_file *, uint64_t position);
 
-/* Wait for the batch that is under way.  False: it lacks this position. */
+/*
+ * Help with the batch that is under way, and wait for its end.  False: it lacks
+ * this position.
+ */
 bool read_ahead_await(uint64_t position);
 
 #endif

@@ -20,7 +20,7 @@
 #define MAX_WAITING_BYTES ((size_t)32 << 20)
 
 /* Threads are woken for so many blocks at a time. */
-#define BLOCKS_PER_WAKEUP 96
+#define BLOCKS_PER_WAKEUP 64
 
 struct loaded_block {
 	uint64_t first, last;

@@ -75,7 +75,7 @@ the_write_that_fills_the_tail_packs_it(void **state)
 	expect_shape(*state, (struct shape){.tail_rows = 4});
 	model_expect(*state, &m);
 	model_commit_append(
-	    *state, &m, (struct model_batch){1, 32, BLOCK_BYTES / 10});
+	    *state, &m, (struct model_batch){1, 23, BLOCK_BYTES / 10});
 	expect_shape(*state, (struct shape){.blocks = 1, .tail_rows = 1});
 	model_expect(*state, &m);
 }
@@ -83,10 +83,10 @@ the_write_that_fills_the_tail_packs_it(void **state)
 static enum err
 append_in_turn(struct txn *tx, struct model *m, void *streams)
 {
-	struct model_batch b = {.n = 1, .size = BLOCK_BYTES};
+	struct model_batch b = {.n = 1, .size = BLOCK_RUN_BYTES / 2};
 	enum err e = ERR_OK;
 
-	while (e == ERR_OK && m->end < BLOCK_RUN_BYTES / BLOCK_BYTES * 2) {
+	while (e == ERR_OK && m->end < 4) {
 		b.stream_id = 1 + m->end % *(uint64_t *)streams;
 		e = model_append(tx, m, b);
 	}

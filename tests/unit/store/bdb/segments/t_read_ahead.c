@@ -16,7 +16,7 @@
 
 /* Each event fills a block, so a position is the number of its block. */
 #define BLOCKS (4 * READ_AHEAD_BLOCKS)
-#define WALKED 10
+#define WALKED 7
 
 static const struct model_batch all_blocks = {1, BLOCKS, BLOCK_RUN_BYTES};
 
