@@ -32,8 +32,10 @@ struct overlay_row {
 /* Rows that are flushed together, in the order of their puts. */
 TAILQ_HEAD(row_list, overlay_row);
 
+enum overlay_kind { OVERLAY_PIPELINED, OVERLAY_GROUP, OVERLAY_BULK };
+
 struct overlay {
-	bool is_bulk;
+	enum overlay_kind kind;
 	size_t bytes, rows; /* so far, flushed or not */
 	bool is_bypassed[TABLES_MAX];
 	struct overlay_row **buckets;
@@ -43,10 +45,13 @@ struct overlay {
 };
 
 static struct overlay *
-new_overlay(size_t nbuckets, size_t nlists)
+new_overlay(enum overlay_kind kind)
 {
+	const size_t nbuckets = kind == OVERLAY_BULK ? BULK_BUCKETS : BUCKETS,
+		     nlists = kind == OVERLAY_BULK ? BULK_LISTS : TABLES_MAX;
 	struct overlay *o = xcalloc(1, sizeof(*o) + nlists * sizeof(*o->lists));
 
+	o->kind = kind;
 	o->buckets = xcalloc(nbuckets, sizeof(*o->buckets));
 	o->nbuckets = nbuckets;
 	for (; o->nlists < nlists; o->nlists++)
@@ -57,7 +62,22 @@ new_overlay(size_t nbuckets, size_t nlists)
 struct overlay *
 overlay_new(void)
 {
-	return new_overlay(BUCKETS, TABLES_MAX);
+	return new_overlay(OVERLAY_PIPELINED);
+}
+
+/* The modules of the other large tables collect their rows themselves. */
+void
+overlay_begin_group(struct txn *tx)
+{
+	enum table t;
+
+	assert(tx->kind != TXN_READ);
+	if (tx->overlay != NULL)
+		return;
+	tx->overlay = new_overlay(OVERLAY_GROUP);
+	for (t = 0; t < tables_count(); t++)
+		tx->overlay->is_bypassed[t] =
+		    t != TABLE_STREAMS && t != TABLE_INDEXES;
 }
 
 void
@@ -68,8 +88,7 @@ overlay_begin_bulk(struct txn *tx)
 	if (tx->writes != NULL)
 		return;
 	assert(tx->kind != TXN_READ && tx->overlay == NULL);
-	tx->overlay = new_overlay(BULK_BUCKETS, BULK_LISTS);
-	tx->overlay->is_bulk = true;
+	tx->overlay = new_overlay(OVERLAY_BULK);
 	for (t = 0; t < tables_count(); t++)
 		tx->overlay->is_bypassed[t] = !tables_kind(t)->is_cached;
 }
@@ -77,7 +96,19 @@ overlay_begin_bulk(struct txn *tx)
 bool
 overlay_is_bulk(const struct txn *tx)
 {
-	return tx->overlay != NULL && tx->overlay->is_bulk;
+	return tx->overlay != NULL && tx->overlay->kind == OVERLAY_BULK;
+}
+
+bool
+overlay_is_group(const struct txn *tx)
+{
+	return tx->overlay != NULL && tx->overlay->kind == OVERLAY_GROUP;
+}
+
+bool
+overlay_takes(const struct txn *tx, enum table t)
+{
+	return tx->overlay != NULL && !tx->overlay->is_bypassed[t];
 }
 
 bool
@@ -129,7 +160,7 @@ overlay_free(struct overlay **op)
 static struct row_list *
 list_of(struct overlay *o, enum table t, struct slice key)
 {
-	if (o->is_bulk && t == TABLE_INDEXES && key.n > 0)
+	if (o->kind == OVERLAY_BULK && t == TABLE_INDEXES && key.n > 0)
 		return &o->lists[TABLES_MAX + (unsigned char)key.p[0]];
 	return &o->lists[t];
 }
@@ -143,13 +174,14 @@ overlay_put(
 	struct overlay_row *row, **at = find_row(o, t, key, hash), *old = *at;
 	const size_t size = sizeof(*row) + key.n + value.n;
 
-	if (o->is_bulk && old != NULL && old->value.n == value.n &&
-	    value.n > 0) {
+	if (o->kind != OVERLAY_PIPELINED && old != NULL &&
+	    old->value.n == value.n && value.n > 0) {
 		memcpy(old->bytes + key.n, value.p, value.n);
 		return true;
 	}
 	o->rows += old == NULL;
-	if (o->is_bypassed[t] || (!o->is_bulk && size > MAX_BYTES - o->bytes) ||
+	if (o->is_bypassed[t] ||
+	    (o->kind != OVERLAY_BULK && size > MAX_BYTES - o->bytes) ||
 	    (row = malloc(size)) == NULL)
 		return false;
 	*row = (struct overlay_row){.table = t,
@@ -241,15 +273,16 @@ flush_list(struct txn *tx, struct row_list *list)
 	struct overlay *o = tx->overlay;
 	struct buf *writes = tx->writes;
 	const struct overlay_row *first;
+	const bool is_sorted = o->kind != OVERLAY_PIPELINED;
 	enum err e;
 
-	if (o->is_bulk)
+	if (is_sorted)
 		sort_rows(list);
 	if ((first = TAILQ_FIRST(list)) == NULL)
 		return ERR_OK;
 	tx->overlay = NULL;
 	tx->writes = NULL;
-	e = o->is_bulk && !tables_kind(first->table)->has_versions
+	e = is_sorted && !tables_kind(first->table)->has_versions
 		? put_together(tx, first)
 		: put_singly(tx, first);
 	tx->overlay = o;
@@ -266,7 +299,7 @@ overlay_flush(struct txn *tx, enum table t, struct slice key)
 
 	if (o == NULL)
 		return ERR_OK;
-	if (!o->is_bulk)
+	if (o->kind == OVERLAY_PIPELINED)
 		o->is_bypassed[t] = true;
 	return flush_list(tx, list_of(o, t, key));
 }

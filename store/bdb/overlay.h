@@ -2,13 +2,16 @@
  * overlay - rows that a transaction sees, but has not written to the tables.
  *
  * tbl.c keeps them here and looks keys up here first.  Before it does anything
- * else with a table, it flushes that table.  Two kinds of transaction have one:
+ * else with a table, it flushes that table.  Three kinds of transaction have
+ * one:
  *
  * A pipelined transaction is aborted (see txn.h), so writing its rows and
  * undoing them would be wasted.
  *
- * A *bulk* transaction changes the same rows of streams, positions and indexes
- * again and again.  It writes each of them once, in the order of their keys.
+ * A commit *group* may change the same rows of streams and indexes again and
+ * again.  It writes each of them once, in the order of their keys.
+ *
+ * A *bulk* transaction does so with many more rows, and with all cached tables.
  */
 #ifndef STORE_BDB_OVERLAY_H
 #define STORE_BDB_OVERLAY_H
@@ -22,13 +25,23 @@
 struct overlay *overlay_new(void);
 
 /*
+ * For a commit group, unless it is pipelined.  A cursor then misses rows that
+ * are put while it is open.
+ */
+void overlay_begin_group(struct txn *);
+
+/*
  * Make this try of a write a bulk transaction, unless it is replicated.  A
  * cursor then misses rows that are put while it is open, and those of indexes
  * of another kind than it began with.
  */
 void overlay_begin_bulk(struct txn *);
 
+bool overlay_is_group(const struct txn *);
 bool overlay_is_bulk(const struct txn *);
+
+/* False: all rows of this table go straight to it. */
+bool overlay_takes(const struct txn *, enum table);
 
 /* Whether a bulk transaction must end soon, or it could run out of locks. */
 bool overlay_is_full(const struct txn *);

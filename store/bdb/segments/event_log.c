@@ -7,6 +7,7 @@
 #include "lib/alloc.h"
 #include "store/bdb/env.h"
 #include "store/bdb/isolation.h"
+#include "store/bdb/overlay.h"
 #include "store/bdb/segments/block_cache.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/block_writer.h"
@@ -101,7 +102,7 @@ event_log_begin_flush(struct txn *tx)
 	enum err e;
 
 	if (log == NULL || log->pending.n == 0 || log->writer != NULL ||
-	    tx->overlay != NULL)
+	    (tx->overlay != NULL && !overlay_is_group(tx)))
 		return ERR_OK;
 	e = block_writer_begin(
 	    &log->writer, tx, buf_slice(&log->pending), true);

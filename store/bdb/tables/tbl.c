@@ -180,12 +180,13 @@ tbl_get_any(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
 	}
 	if (tx->kind == TXN_READ && tables_kind(t)->has_versions)
 		return read_snapshot(tx, db, row, v);
-	if (tx->overlay != NULL && overlay_get(tx->overlay, t, key, &found))
+	if (overlay_takes(tx, t) && overlay_get(tx->overlay, t, key, &found))
 		return copy_value(v, found);
 	e = is_cached(tx, t) ? read_cached(tx, db, row, v)
 			     : read_row(tx, db, key, v);
 	if (tables_kind(t)->has_versions && v->for_update &&
-	    tx->overlay == NULL && (e == ERR_OK || e == ERR_NO_EVENT))
+	    (tx->overlay == NULL || overlay_is_group(tx)) &&
+	    (e == ERR_OK || e == ERR_NO_EVENT))
 		log_if_whole(tx, row, v, e);
 	return e;
 }
@@ -258,7 +259,7 @@ tbl_insert(struct txn *tx, enum table t, struct slice key, struct slice value)
 	struct tbl_value none = {.value = &unused, .is_head = true};
 	enum err e;
 
-	if (tx->overlay != NULL &&
+	if (overlay_takes(tx, t) &&
 	    (e = tbl_get(tx, t, key, &none)) != ERR_NO_EVENT)
 		return e == ERR_OK ? ERR_TAKEN : e;
 	return write_row(tx, t, (struct row){key, value}, DB_NOOVERWRITE);
@@ -281,7 +282,7 @@ tbl_bulk_end(struct tbl_bulk *b)
 	DBT unused = {0};
 	DB *db;
 
-	if (b->error == ERR_OK && b->tx->overlay == NULL &&
+	if (b->error == ERR_OK && !overlay_takes(b->tx, b->table) &&
 	    (b->error = find_table(b->tx->env, b->table, &db)) == ERR_OK)
 		b->error = env_err(db->put(
 		    db, b->tx->handle, &b->rows, &unused, DB_MULTIPLE_KEY));
@@ -296,7 +297,7 @@ tbl_bulk_put(struct tbl_bulk *b, struct slice key, struct slice value)
 {
 	void *k = NULL, *v = NULL;
 
-	if (b->tx->overlay == NULL)
+	if (!overlay_takes(b->tx, b->table))
 		DB_MULTIPLE_KEY_RESERVE_NEXT(b->next, &b->rows, k,
 		    (uint32_t)key.n, v, (uint32_t)value.n);
 	if (k == NULL) {

@@ -3,6 +3,7 @@
 #include "lib/clock.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/env_io.h"
+#include "store/bdb/overlay.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/txn.h"
 #include "store/groups/change.h"
@@ -210,6 +211,8 @@ apply_changes(struct txn *tx, void *arg)
 	/* Another process may have written while this one waited. */
 	tx->time = shared.now = clock_now_ticks();
 	a->begin = rows.next.position;
+	if (g->events > 1)
+		overlay_begin_group(tx);
 	for (i = 0; i < g->n; i++)
 		if ((e = change_apply(g->jobs[i]->change, &shared)) != ERR_OK)
 			return e;
@@ -223,7 +226,10 @@ apply_changes(struct txn *tx, void *arg)
 	if ((e = event_log_begin_flush(tx)) != ERR_OK)
 		return e;
 	announce(a);
-	return rows_end(&rows);
+	/* Another thread packs the events meanwhile. */
+	if ((e = rows_end(&rows)) != ERR_OK || !overlay_is_group(tx))
+		return e;
+	return overlay_flush_all(tx);
 }
 
 /* Returns how many pages came from the disk. */
