@@ -72,6 +72,8 @@ struct event {
 	struct slice metadata;
 };
 
+struct content_keys;
+
 /* An event to be written: its record, in memory of its own. */
 struct new_event {
 	struct guid id;
@@ -79,6 +81,7 @@ struct new_event {
 	size_t record_len;
 	uint32_t rank; /* among the events of a multi-stream append, from 1;
 			  0: none.  See store/write/append.h. */
+	const struct content_keys *keys; /* borrowed; may be NULL */
 };
 
 /*

@@ -75,6 +75,8 @@ bool index_entry_needs_flag(struct slice stream, const struct event *);
  * the link's position, and names the event that the link leads to: so versions
  * that know nothing of such entries show the right one.
  *
+ * A rule for tags or correlation ids needs no transaction.
+ *
  * ERR_NO_EVENT: it has none by this rule.  ERR_NO_MEMORY, and what txn.h names.
  */
 struct index_placing {

@@ -17,6 +17,7 @@
 #include "store/events/event_record.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
+#include "store/index/content_keys.h"
 #include "store/index/cursor.h"
 #include "store/index/indexing.h"
 #include "store/index/settings.h"
@@ -60,6 +61,8 @@ struct indexing {
 	uint64_t opening;         /* of the tables that they were read from */
 	struct index_rules rules; /* those whose indexes get entries */
 	struct index_rules all_rules; /* with those that are behind */
+	struct content_rules *shared; /* a copy of rules, if is_on */
+	uint64_t generation;          /* of that copy */
 	struct live_indexes live;
 	struct buf text;
 };
@@ -67,7 +70,16 @@ struct indexing {
 struct indexing *
 indexing_new(void)
 {
-	return xcalloc(1, sizeof(struct indexing));
+	struct indexing *ix = xcalloc(1, sizeof(*ix));
+
+	ix->shared = content_rules_new();
+	return ix;
+}
+
+struct content_rules *
+indexing_content_rules(const struct indexing *ix)
+{
+	return ix->shared;
 }
 
 static struct head *
@@ -120,6 +132,7 @@ indexing_free(struct indexing **ixp)
 	while (ix->spare != NULL)
 		free(new_head(ix));
 	live_indexes_reset(&ix->live);
+	content_rules_free(&ix->shared);
 	buf_fini(&ix->text);
 	free(ix);
 	*ixp = NULL;
@@ -162,8 +175,10 @@ indexing_begin(struct indexing *ix, struct txn *tx, uint64_t position)
 	e = index_settings_read(tx, &ix->rules);
 	ix->is_on = e == ERR_OK && ix->rules.filled[0] == position;
 	keep_complete_rules(ix);
-	if (ix->is_on)
+	if (ix->is_on) {
+		ix->generation = content_rules_share(ix->shared, &ix->rules);
 		e = live_indexes_begin(&ix->live, tx, position);
+	}
 	return e == ERR_UNAVAILABLE || e == ERR_CORRUPT ? ERR_OK : e;
 }
 
@@ -283,12 +298,23 @@ is_deferred(const struct indexing *ix, const struct index_rule *rule)
 }
 
 static enum err
+add_to_index(struct indexing *ix, const struct index_key *k,
+    const struct index_entry *entry)
+{
+	struct head *h = NULL;
+	enum err e = find_head(ix, k, &h);
+
+	if (e == ERR_OK)
+		e = add_entry(ix, h, entry);
+	return e == ERR_OK ? limit_heads(ix) : e;
+}
+
+static enum err
 add_by_rule(struct indexing *ix, const struct index_rule *rule,
     const struct indexing_event *ie)
 {
 	struct index_placing p = {
 	    .text = &ix->text, .tag_rules = &ix->rules.tag_rules};
-	struct head *h = NULL;
 	enum err e = index_entry_find(ix->tx, rule, ie, &p);
 
 	if (e != ERR_OK)
@@ -297,12 +323,9 @@ add_by_rule(struct indexing *ix, const struct index_rule *rule,
 		ix->has_deferred = true;
 		return tbl_move_put_correlated(ix->tx, p.entry.position);
 	}
-	do {
-		if ((e = find_head(ix, &p.key, &h)) == ERR_OK)
-			e = add_entry(ix, h, &p.entry);
-		if (e == ERR_OK)
-			e = limit_heads(ix);
-	} while (e == ERR_OK && index_entry_next(rule, &p));
+	do
+		e = add_to_index(ix, &p.key, &p.entry);
+	while (e == ERR_OK && index_entry_next(rule, &p));
 	return e;
 }
 
@@ -311,7 +334,6 @@ add_postings(struct indexing *ix, const struct indexing_event *ie)
 {
 	const struct posting *p;
 	struct index_key key;
-	struct head *h = NULL;
 	size_t i;
 	enum err e = ERR_OK;
 
@@ -320,28 +342,52 @@ add_postings(struct indexing *ix, const struct indexing_event *ie)
 	     i++) {
 		p = postings_at(&ix->live.postings, i);
 		index_key_make_user(&key, p->term.index, p->term.digest);
-		if ((e = find_head(ix, &key, &h)) == ERR_OK &&
-		    (e = add_entry(ix, h, &p->entry)) == ERR_OK)
-			e = limit_heads(ix);
+		e = add_to_index(ix, &key, &p->entry);
 	}
 	return e;
 }
 
-enum err
-indexing_add(struct indexing *ix, const struct indexing_event *ie)
+bool
+indexing_accepts(const struct indexing *ix, const struct content_keys *keys)
 {
+	return keys != NULL && keys->generation == ix->generation &&
+	       indexing_is_complete(ix) && !ix->has_deferred && !ix->may_defer;
+}
+
+static enum err
+add_by_rules(struct indexing *ix, const struct indexing_event *ie,
+    const struct content_keys *keys)
+{
+	const struct index_entry entry = {
+	    ie->event->position, ie->stream_id, ie->event->number};
+	const bool has_keys = indexing_accepts(ix, keys);
+	const struct index_rule *rule;
 	size_t i;
 	enum err e = ERR_OK;
+
+	for (i = 0; i < ix->rules.n && e == ERR_OK; i++) {
+		rule = &ix->rules.rules[i];
+		if (!is_deferred(ix, rule) &&
+		    !(has_keys && index_is_of_content(rule->kind)))
+			e = add_by_rule(ix, rule, ie);
+	}
+	for (i = 0; has_keys && i < keys->n && e == ERR_OK; i++)
+		e = add_to_index(ix, &keys->keys[i], &entry);
+	return e;
+}
+
+enum err
+indexing_add(struct indexing *ix, const struct indexing_event *ie,
+    const struct content_keys *keys)
+{
+	enum err e;
 
 	if (!ix->is_on)
 		return ERR_OK;
 	ix->is_confirmed = false;
 	if (index_settings_are_in(ie->stream) || defaults_are_in(ie->stream))
 		ix->is_stale = true;
-	for (i = 0; i < ix->rules.n && e == ERR_OK; i++)
-		if (!is_deferred(ix, &ix->rules.rules[i]))
-			e = add_by_rule(ix, &ix->rules.rules[i], ie);
-	if (e == ERR_OK)
+	if ((e = add_by_rules(ix, ie, keys)) == ERR_OK)
 		e = add_postings(ix, ie);
 	if (e == ERR_CORRUPT)
 		ix->is_on = false;
@@ -609,7 +655,7 @@ catch_up_with(struct indexing *ix, const struct all_row *row, struct page *pg)
 		return e;
 	ie.stream = slice(name, n);
 	ev.position = row->position;
-	e = indexing_add(ix, &ie);
+	e = indexing_add(ix, &ie, NULL);
 	return e == ERR_OK && !ix->is_on ? ERR_CORRUPT : e;
 }
 

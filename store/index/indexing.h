@@ -22,6 +22,8 @@
 #include "lib/slice.h"
 #include "store/index/entry.h"
 
+struct content_keys;
+struct content_rules;
 struct indexing;
 struct txn;
 
@@ -30,12 +32,19 @@ void indexing_free(struct indexing **);
 
 /*
  * A transaction that has the write lock begins to write at this position;
- * add an event that it writes, which has its number and position; write what
- * was added, up to the next position.  What txn.h names.
+ * add an event that it writes, which has its number and position, and its keys
+ * or NULL; write what was added, up to the next position.  What txn.h names.
  */
 enum err indexing_begin(struct indexing *, struct txn *, uint64_t position);
-enum err indexing_add(struct indexing *, const struct indexing_event *);
+enum err indexing_add(struct indexing *, const struct indexing_event *,
+    const struct content_keys *);
 enum err indexing_end(struct indexing *, uint64_t position);
+
+/* The rules by which other threads find an event's keys: content_keys.h. */
+struct content_rules *indexing_content_rules(const struct indexing *);
+
+/* Whether these keys, which may be NULL, are by the transaction's rules. */
+bool indexing_accepts(const struct indexing *, const struct content_keys *);
 
 /*
  * After indexing_begin(): an event is being erased.  Leave gaps for the tags

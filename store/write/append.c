@@ -7,6 +7,7 @@
 #include "lib/identity.h"
 #include "lib/json/json.h"
 #include "store/access/defaults.h"
+#include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
@@ -202,12 +203,26 @@ update_base(struct work *w)
 	return e == ERR_OK ? rows_save(w->batch->rows, &w->base) : e;
 }
 
+/* Many ids of a new stream are written faster together than one by one. */
+static enum err
+claim_first_ids(struct work *w)
+{
+	struct target *t = &w->stream;
+	enum err e;
+
+	if (t->record.last != EVENT_NUMBER_NONE || w->a->n <= EVENT_IDS_IN_ROW)
+		return ERR_OK;
+	rows_assign_id(w->batch->rows, t);
+	e = rows_claim_ids(w->batch->rows, t, w->a->events, w->a->n);
+	return e == ERR_TAKEN ? ERR_OK : e;
+}
+
 static enum err
 put_events(struct work *w)
 {
 	struct target *t = &w->stream;
 	size_t i;
-	enum err e = ERR_OK;
+	enum err e = claim_first_ids(w);
 
 	for (i = 0; i < w->a->n && e == ERR_OK; i++)
 		e = put_event(w, &w->a->events[i], t->record.last + 1);

@@ -97,6 +97,7 @@ check_beginning(struct work *w)
 static enum err
 check_tag_counts(const struct work *w, size_t *i)
 {
+	const struct indexing *ix = w->batch->rows->indexing;
 	const struct tag_rules *rules;
 	const struct new_event *ne;
 	struct event ev;
@@ -107,6 +108,8 @@ check_tag_counts(const struct work *w, size_t *i)
 		return ERR_OK;
 	for (*i = 0; e == ERR_OK && rules != NULL && *i < w->a->n; (*i)++) {
 		ne = &w->a->events[*i];
+		if (ix != NULL && indexing_accepts(ix, ne->keys))
+			continue;
 		if ((e = event_decode(
 			 &ev, slice(ne->record, ne->record_len))) != ERR_OK ||
 		    (e = tag_rules_check_count(rules, &te)) != ERR_OK)

@@ -13,6 +13,7 @@
 #include "store/events/event_record.h"
 #include "store/events/link_format.h"
 #include "store/events/name.h"
+#include "store/index/content_keys.h"
 #include "store/index/indexing.h"
 #include "store/index/time_runs.h"
 #include "store/read/stream.h"
@@ -179,7 +180,9 @@ describe(struct rows *rs, const struct target *t, const struct rows_event *re,
 	ev->number = re->number;
 	if (e != ERR_OK || re->is_apart || !index_entry_may_be_of(t->name))
 		return e;
-	if (!slice_is(ev->type, LINK_TYPE))
+	if (ne->keys != NULL)
+		counts = ne->keys->needs_flag;
+	else if (!slice_is(ev->type, LINK_TYPE))
 		counts = index_entry_needs_flag(t->name, ev);
 	else if ((e = leads_to_event(rs, t, ev, &counts)) != ERR_OK)
 		return e;
@@ -215,7 +218,8 @@ rows_add(struct rows *rs, struct target *t, const struct rows_event *re)
 		e = add_id(rs->tx, t, re);
 	if (e == ERR_OK && is_indexed)
 		e = indexing_add(rs->indexing,
-		    &(struct indexing_event){t->name, r->id, &ev});
+		    &(struct indexing_event){t->name, r->id, &ev},
+		    re->event->keys);
 	if (e != ERR_OK)
 		return e;
 	if (rs->has_times)
@@ -283,32 +287,16 @@ rows_next_position(struct rows *rs, struct slice stream)
 	return rs->next.position;
 }
 
-static enum err
-release_ids(struct rows *rs, const struct target *t,
-    const struct new_event *events, size_t n)
-{
-	enum err e = ERR_OK;
-
-	while (n > 0 && e == ERR_OK)
-		e = tbl_event_ids_remove(rs->tx, t->record.id, &events[--n].id);
-	return e == ERR_OK ? ERR_TAKEN : e;
-}
-
 enum err
 rows_claim_ids(
     struct rows *rs, struct target *t, const struct new_event *events, size_t n)
 {
 	const struct stream_record *r = &t->record;
-	size_t i;
-	enum err e = ERR_OK;
+	const struct new_ids ids = {r->id, r->last + 1, events, n};
+	enum err e;
 
 	assert(r->id != 0);
-	for (i = 0; i < n && e == ERR_OK; i++)
-		e = tbl_event_ids_insert(
-		    rs->tx, r->id, &events[i].id, r->last + 1 + (int64_t)i);
-	if (e == ERR_TAKEN)
-		return release_ids(rs, t, events, i - 1);
-	if (e == ERR_OK)
+	if ((e = tbl_event_ids_insert_all(rs->tx, &ids)) == ERR_OK)
 		t->claimed = r->last + (int64_t)n;
 	return e;
 }
@@ -469,8 +457,8 @@ rows_reindex_next(struct rows *rs)
 	if (rs->has_times)
 		time_runs_add(&rs->times, ev.position, ev.created);
 	rs->next.position = ev.position + 1;
-	return indexing_add(
-	    rs->indexing, &(struct indexing_event){r.stream, r.stream_id, &ev});
+	return indexing_add(rs->indexing,
+	    &(struct indexing_event){r.stream, r.stream_id, &ev}, NULL);
 }
 
 enum err

@@ -4,11 +4,14 @@
 #include <string.h>
 
 #include "lib/varint.h"
+#include "store/bdb/overlay.h"
+#include "store/bdb/tables/bulk.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/positions.h"
 #include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"
+#include "store/events/event_record.h"
 
 #define FORGOTTEN_AT_ONCE 128
 
@@ -153,17 +156,26 @@ place_id(
 	return insert_in_table(tx, stream_id, id, number);
 }
 
+static void
+record_id(
+    struct txn *tx, uint64_t stream_id, const struct guid *id, int64_t number)
+{
+	unsigned char key[EVENT_IDS_KEY_MOST], value[VARINT_MOST];
+
+	if (tx->writes != NULL)
+		write_set_put(tx->writes, TABLE_EVENT_IDS,
+		    tbl_event_ids_key(key, stream_id, id),
+		    tbl_number(value, (uint64_t)number));
+}
+
 enum err
 tbl_event_ids_insert(
     struct txn *tx, uint64_t stream_id, const struct guid *id, int64_t number)
 {
-	unsigned char key[EVENT_IDS_KEY_MOST], value[VARINT_MOST];
-	enum err e = place_id(tx, stream_id, id, number);
+	const enum err e = place_id(tx, stream_id, id, number);
 
-	if (e == ERR_OK && tx->writes != NULL)
-		write_set_put(tx->writes, TABLE_EVENT_IDS,
-		    tbl_event_ids_key(key, stream_id, id),
-		    tbl_number(value, (uint64_t)number));
+	if (e == ERR_OK)
+		record_id(tx, stream_id, id, number);
 	return e;
 }
 
@@ -259,6 +271,104 @@ list_ids(struct txn *tx, struct id_list *list)
 		return e == ERR_OK ? tbl_scan(tx, &scan) : e;
 	list_from_row(list, first);
 	return ERR_OK;
+}
+
+static enum err
+insert_singly(struct txn *tx, const struct new_ids *ids)
+{
+	enum err e = ERR_OK;
+	size_t i;
+
+	for (i = 0; i < ids->n && e == ERR_OK; i++)
+		e = tbl_event_ids_insert(tx, ids->stream_id, &ids->events[i].id,
+		    ids->first + (int64_t)i);
+	if (e != ERR_TAKEN)
+		return e;
+	for (i--; i > 0; i--)
+		if ((e = tbl_event_ids_remove(
+			 tx, ids->stream_id, &ids->events[i - 1].id)) != ERR_OK)
+			return e;
+	return ERR_TAKEN;
+}
+
+/* ERR_TAKEN: two are equal.  ERR_CORRUPT: the table has ids of their stream. */
+static enum err
+put_sorted(struct txn *tx, struct id_list *all)
+{
+	static const struct guid least;
+	unsigned char key[EVENT_IDS_KEY_MOST], value[VARINT_MOST];
+	struct id_row stray;
+	struct id_list strays = {
+	    .stream_id = all->stream_id, .rows = &stray, .max = 1};
+	const struct tbl_scan scan = {.table = TABLE_EVENT_IDS,
+	    .from = tbl_event_ids_key(key, all->stream_id, &least),
+	    .each = list_table_row,
+	    .arg = &strays};
+	struct tbl_bulk bulk;
+	size_t i;
+	enum err e;
+
+	qsort(all->rows, all->n, sizeof(*all->rows), compare_ids);
+	for (i = 1; i < all->n; i++)
+		if (compare_ids(&all->rows[i - 1], &all->rows[i]) == 0)
+			return ERR_TAKEN;
+	if ((e = tbl_scan(tx, &scan)) != ERR_OK || strays.n > 0)
+		return e == ERR_OK ? ERR_CORRUPT : e;
+	tbl_bulk_begin(&bulk, tx, TABLE_EVENT_IDS);
+	for (i = 0; i < all->n; i++)
+		tbl_bulk_put(&bulk,
+		    tbl_event_ids_key(key, all->stream_id, &all->rows[i].id),
+		    tbl_number(value, (uint64_t)all->rows[i].number));
+	return tbl_bulk_end(&bulk);
+}
+
+/*
+ * A stream that outgrows its first row has no ids in the table yet.  So they
+ * need no search each, and can be written in the order of their keys.
+ */
+static enum err
+outgrow_row(
+    struct txn *tx, struct positions_row *first, const struct new_ids *ids)
+{
+	struct id_list all = {
+	    .stream_id = ids->stream_id, .max = EVENT_IDS_IN_ROW + ids->n};
+	size_t i;
+	enum err e;
+
+	if ((all.rows = calloc(all.max, sizeof(*all.rows))) == NULL)
+		return ERR_NO_MEMORY;
+	list_from_row(&all, first);
+	for (i = 0; i < ids->n; i++)
+		all.rows[all.n++] = (struct id_row){
+		    ids->stream_id, ids->events[i].id, ids->first + (int64_t)i};
+	e = put_sorted(tx, &all);
+	free(all.rows);
+	if (e != ERR_OK)
+		return e;
+	first->has_id = 0;
+	first->are_ids_in_table = first->is_dirty = true;
+	for (i = 0; i < ids->n; i++)
+		record_id(tx, ids->stream_id, &ids->events[i].id,
+		    ids->first + (int64_t)i);
+	return ERR_OK;
+}
+
+enum err
+tbl_event_ids_insert_all(struct txn *tx, const struct new_ids *ids)
+{
+	struct positions_row *first;
+	enum err e;
+
+	if (ids->first > EVENT_IDS_IN_ROW ||
+	    ids->first + (int64_t)ids->n <= EVENT_IDS_IN_ROW)
+		return insert_singly(tx, ids);
+	if ((e = tbl_positions_get(tx, ids->stream_id, 0, &first)) != ERR_OK)
+		return e;
+	if (first->are_ids_in_table || overlay_takes(tx, TABLE_EVENT_IDS))
+		return insert_singly(tx, ids);
+	/* Rows that should not be in the table are for verify to report. */
+	e = outgrow_row(tx, first, ids);
+	return e == ERR_CORRUPT ? insert_singly(tx, ids) : e;
 }
 
 enum err

@@ -20,6 +20,8 @@
 #include "lib/varint.h"
 #include "store/bdb/txn.h"
 
+struct new_event;
+
 /* A stream is short while its numbers are below this. */
 #define EVENT_IDS_IN_ROW 32
 
@@ -30,6 +32,18 @@ enum err tbl_event_ids_get(
 /* Add an id.  ERR_TAKEN: the stream knows it already. */
 enum err tbl_event_ids_insert(
     struct txn *, uint64_t stream_id, const struct guid *, int64_t number);
+
+/* The ids of n events, which have the numbers from first on. */
+struct new_ids {
+	uint64_t stream_id;
+	int64_t first;
+	const struct new_event *events;
+	size_t n;
+};
+
+/* Add all of them, or none.  ERR_TAKEN: the stream knows one, or two are equal.
+ */
+enum err tbl_event_ids_insert_all(struct txn *, const struct new_ids *);
 
 /* Forget an id.  ERR_NO_EVENT: the stream does not know it. */
 enum err tbl_event_ids_remove(

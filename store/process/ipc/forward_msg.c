@@ -215,7 +215,7 @@ read_event(struct new_event *ne, ProtobufCBinaryData record, uint32_t rank)
 
 	if (event_decode(&ev, field_slice(record)) != ERR_OK)
 		return false;
-	*ne = (struct new_event){ev.id, record.data, record.len, rank};
+	*ne = (struct new_event){ev.id, record.data, record.len, rank, NULL};
 	return ev.type.n <= EVENT_MAX_TYPE;
 }
 

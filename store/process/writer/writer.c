@@ -6,12 +6,15 @@
 #include <sched.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/thread_loop.h"
+#include "store/groups/change.h"
+#include "store/index/content_keys.h"
 #include "store/index/indexing.h"
 #include "store/process/role.h"
 #include "store/process/stats/tally.h"
@@ -24,6 +27,9 @@
  * events wait.  For fewer, the extra commit costs more than the wait.
  */
 #define OVERLAP_EVENTS 32
+
+/* A commit group may always have so many events: see share_of_load(). */
+#define MIN_SHARE_EVENTS 64
 
 #define MAX_RESUMED 4 /* deferred jobs that are requeued, or being written */
 
@@ -43,7 +49,8 @@ struct writer {
 	uint32_t nothers;
 	pthread_cond_t group_finished;
 	struct job *first, **last;
-	size_t queued;                         /* events of those jobs */
+	size_t queued;    /* events of those jobs */
+	size_t under_way; /* events of the unfinished commit groups */
 	struct job *deferred, **last_deferred; /* only at MAX_RESUMED */
 	size_t resumed;
 	uint32_t round;    /* of the next commit group */
@@ -128,10 +135,23 @@ continue_pipeline(void *arg, unsigned int commit_ms)
 	end_applying(l);
 }
 
+/*
+ * How many events the next commit group takes: half of those that the writer
+ * has.  Clients send more only when they are answered.  So if one group had
+ * nearly all, they would be idle while it is written, and the writer
+ * afterwards.
+ */
+static size_t
+share_of_load(const struct writer *w)
+{
+	return MAX(MIN_SHARE_EVENTS, (w->queued + w->under_way) / 2);
+}
+
 static void
 fill_group(struct lane *l)
 {
 	struct writer *w = l->writer;
+	const size_t share = share_of_load(w);
 	struct job *j;
 
 	l->group = (struct commit_group){.store = w->store,
@@ -142,10 +162,12 @@ fill_group(struct lane *l)
 	    .submitted = continue_pipeline,
 	    .arg = l,
 	    .follows = w->finished == w->round ? 0 : w->opening};
-	while ((j = w->first) != NULL && commit_group_add(&l->group, j))
+	while ((j = w->first) != NULL && l->group.events < share &&
+	       commit_group_add(&l->group, j))
 		if ((w->first = j->next) == NULL)
 			w->last = &w->first;
 	w->queued -= l->group.events;
+	w->under_way += l->group.events;
 	l->is_applying = w->is_applying = true;
 	w->is_pipelined = false;
 	l->round = w->round++;
@@ -161,6 +183,7 @@ finish_group(struct lane *l)
 
 	if (l->is_applying)
 		w->is_applying = false;
+	w->under_way -= l->group.events;
 	if (++w->finished != w->round)
 		pthread_cond_broadcast(&w->group_finished);
 }
@@ -229,6 +252,7 @@ tell_of(struct job *j, const struct job *next)
 		atomic_store(&j->is_done, true); /* the job may be gone now */
 		return;
 	}
+	content_keys_detach(j->change->appends, &j->keys);
 	j->done(j->arg, j->result); /* the append may be gone now */
 	free(j);
 }
@@ -423,6 +447,8 @@ writer_free(struct writer **wp)
 static void
 enqueue(struct writer *w, struct job *j)
 {
+	content_keys_attach(
+	    indexing_content_rules(w->indexing), j->change->appends, &j->keys);
 	j->queued_us = clock_mono_us();
 	mutex_lock(&w->loop.mutex);
 	if (j->done == NULL)
@@ -502,6 +528,7 @@ writer_write(struct writer *w, const struct change *c)
 		enqueue(w, &j);
 	}
 	await_done(w, &j);
+	content_keys_detach(c->appends, &j.keys);
 	atomic_fetch_sub(&w->waiting, 1); /* and it may be gone */
 	return j.result;
 }

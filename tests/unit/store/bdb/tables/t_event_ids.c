@@ -91,6 +91,67 @@ a_stream_takes_an_id_only_once(void **state)
 	run_on_two_streams(*state, insert_again);
 }
 
+/* Enough for the short stream to outgrow its row. */
+static struct new_ids
+many_ids(struct new_event events[LONG])
+{
+	size_t i;
+
+	for (i = 0; i < LONG; i++)
+		guid_random(&events[i].id);
+	return (struct new_ids){1, SHORT, events, LONG};
+}
+
+static enum err
+insert_many(struct txn *tx, void *unused)
+{
+	static struct new_event events[LONG];
+	const struct new_ids ids = many_ids(events);
+	struct guid id;
+	int64_t i, number;
+
+	(void)unused;
+	assert_int_equal(tbl_event_ids_insert_all(tx, &ids), ERR_OK);
+	for (i = 0; i < SHORT + LONG; i++) {
+		id = i < SHORT ? id_of(1, i) : events[i - SHORT].id;
+		assert_int_equal(
+		    tbl_event_ids_get(tx, 1, &id, &number), ERR_OK);
+		assert_int_equal(number, i);
+	}
+	return ERR_OK;
+}
+
+static void
+many_ids_move_to_the_table_together_with_those_of_the_row(void **state)
+{
+	run_on_two_streams(*state, insert_many);
+	assert_int_equal(ids_in_table(*state), SHORT + 2 * LONG);
+}
+
+static enum err
+insert_many_with_a_double(struct txn *tx, void *unused)
+{
+	static struct new_event events[LONG];
+	struct new_ids ids = many_ids(events);
+
+	(void)unused;
+	events[LONG - 1].id = events[0].id;
+	assert_int_equal(tbl_event_ids_insert_all(tx, &ids), ERR_TAKEN);
+	events[LONG - 1].id = id_of(1, 0);
+	assert_int_equal(tbl_event_ids_insert_all(tx, &ids), ERR_TAKEN);
+	events[LONG - 1].id = id_of(2, 0);
+	ids = (struct new_ids){2, LONG, events, LONG};
+	assert_int_equal(tbl_event_ids_insert_all(tx, &ids), ERR_TAKEN);
+	return ERR_OK;
+}
+
+static void
+none_of_many_ids_is_added_if_one_is_known(void **state)
+{
+	run_on_two_streams(*state, insert_many_with_a_double);
+	assert_int_equal(ids_in_table(*state), LONG);
+}
+
 static enum err
 share_number(struct txn *tx, void *unused)
 {
@@ -240,6 +301,9 @@ main(void)
 		ids_move_to_the_table_when_their_stream_outgrows_its_row),
 	    FIXTURE_TEST(ids_of_removed_events_move_too),
 	    FIXTURE_TEST(a_stream_takes_an_id_only_once),
+	    FIXTURE_TEST(
+		many_ids_move_to_the_table_together_with_those_of_the_row),
+	    FIXTURE_TEST(none_of_many_ids_is_added_if_one_is_known),
 	    FIXTURE_TEST(a_second_id_of_a_number_does_not_replace_the_first),
 	    FIXTURE_TEST(forgetting_keeps_the_id_that_it_is_told_to),
 	    FIXTURE_TEST(a_walk_finds_each_id_once_wherever_it_is),

@@ -16,6 +16,7 @@
 #include "tests/unit/fixtures/agent.h"
 
 #define EVENTS 100 /* of an append: enough for a transaction of its own */
+#define QUEUED 8   /* appends that wait for both lanes */
 
 /* In place of the C library's, also for Berkeley DB; not in the agent. */
 int fdatasync(int fd);
@@ -118,20 +119,20 @@ overlap_two(struct node *n, struct left *two[2], bool are_lost)
 }
 
 static void
-assert_written_in_order(struct node *n, struct left *two[2])
+assert_written_in_order(struct node *n, struct left **all, size_t count)
 {
 	size_t i, k;
 
-	for (i = 0; i < 2; i++) {
-		await_count(&two[i]->turn, 1);
-		assert_int_equal(two[i]->result, ERR_OK);
-		assert_int_equal(two[i]->turn, i + 1);
-		assert_int_equal(two[i]->append.first, i * EVENTS);
+	for (i = 0; i < count; i++) {
+		await_count(&all[i]->turn, 1);
+		assert_int_equal(all[i]->result, ERR_OK);
+		assert_int_equal(all[i]->turn, i + 1);
+		assert_int_equal(all[i]->append.first, i * EVENTS);
 		for (k = 0; k < EVENTS; k++)
-			new_event_fini(&two[i]->events[k]);
-		free(two[i]);
+			new_event_fini(&all[i]->events[k]);
+		free(all[i]);
 	}
-	assert_int_equal(fixture_end(&n->f), 1 + 2 * EVENTS);
+	assert_int_equal(fixture_end(&n->f), 1 + count * EVENTS);
 	assert_int_equal(fixture_faults(&n->f), 0);
 }
 
@@ -145,7 +146,7 @@ neither_is_acknowledged_before_its_own_flush(void **state)
 	early = results;
 	disk.hangs = false;
 	assert_int_equal(early, 0);
-	assert_written_in_order(*state, two);
+	assert_written_in_order(*state, two, 2);
 	assert_int_equal(disk.flushes, 2);
 }
 
@@ -156,7 +157,21 @@ both_are_written_again_in_order_after_a_failed_flush(void **state)
 
 	overlap_two(*state, two, true);
 	disk.hangs = false;
-	assert_written_in_order(*state, two);
+	assert_written_in_order(*state, two, 2);
+}
+
+static void
+one_commit_group_does_not_take_all_that_wait(void **state)
+{
+	struct left *all[2 + QUEUED];
+	int64_t i;
+
+	overlap_two(*state, all, false);
+	for (i = 2; i < 2 + QUEUED; i++)
+		all[i] = leave_append(*state, i * EVENTS - 1);
+	disk.hangs = false;
+	assert_written_in_order(*state, all, 2 + QUEUED);
+	assert_in_range(disk.writes, 4, 2 + QUEUED - 1);
 }
 
 #define WITH_AGENT(test) \
@@ -168,6 +183,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    WITH_AGENT(neither_is_acknowledged_before_its_own_flush),
 	    WITH_AGENT(both_are_written_again_in_order_after_a_failed_flush),
+	    WITH_AGENT(one_commit_group_does_not_take_all_that_wait),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

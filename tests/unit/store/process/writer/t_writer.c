@@ -182,11 +182,11 @@ struct large {
 	enum err result;
 };
 
-/* Refused in its turn, so that its bytes, which nobody looks at, stay here. */
+/* Refused in its turn, so that all can share one record of zeros. */
 static void *
 append_large(void *arg)
 {
-	static unsigned char record[1];
+	static unsigned char record[LARGE_BYTES];
 	struct large *l = arg;
 	struct new_event ne = {.record = record, .record_len = LARGE_BYTES};
 	struct append a = {.stream = slice_str("none"),
