@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/queue.h>
 
 #include "lib/alloc.h"
@@ -37,6 +38,8 @@ enum overlay_kind { OVERLAY_PIPELINED, OVERLAY_GROUP, OVERLAY_BULK };
 struct overlay {
 	enum overlay_kind kind;
 	size_t bytes, rows; /* so far, flushed or not */
+	char
+	    *arena; /* MAX_BYTES for all rows, unless it is bulk; may be NULL */
 	bool is_bypassed[TABLES_MAX];
 	struct overlay_row **buckets;
 	size_t nbuckets; /* a power of two */
@@ -129,6 +132,32 @@ find_row(const struct overlay *o, enum table t, struct slice key, uint32_t hash)
 	return at;
 }
 
+/*
+ * NULL: there is no room.  A malloc() and free() for each row would cost a
+ * commit group more than it gains.
+ */
+static struct overlay_row *
+allocate_row(struct overlay *o, size_t size)
+{
+	const size_t at = o->bytes;
+
+	if (o->kind == OVERLAY_BULK)
+		return malloc(size);
+	size = roundup(size, _Alignof(struct overlay_row));
+	if (size > MAX_BYTES - at ||
+	    (o->arena == NULL && (o->arena = malloc(MAX_BYTES)) == NULL))
+		return NULL;
+	o->bytes += size;
+	return (void *)(o->arena + at);
+}
+
+static void
+free_row(const struct overlay *o, struct overlay_row *row)
+{
+	if (o->kind == OVERLAY_BULK)
+		free(row);
+}
+
 static void
 drop_rows(struct overlay *o, struct row_list *list)
 {
@@ -137,7 +166,7 @@ drop_rows(struct overlay *o, struct row_list *list)
 	for (row = TAILQ_FIRST(list); row != NULL; row = next) {
 		next = TAILQ_NEXT(row, link);
 		*find_row(o, row->table, row->key, row->hash) = row->next;
-		free(row);
+		free_row(o, row);
 	}
 	TAILQ_INIT(list);
 }
@@ -152,6 +181,7 @@ overlay_free(struct overlay **op)
 		return;
 	for (i = 0; i < o->nlists; i++)
 		drop_rows(o, &o->lists[i]);
+	free(o->arena);
 	free(o->buckets);
 	free(o);
 	*op = NULL;
@@ -180,9 +210,7 @@ overlay_put(
 		return true;
 	}
 	o->rows += old == NULL;
-	if (o->is_bypassed[t] ||
-	    (o->kind != OVERLAY_BULK && size > MAX_BYTES - o->bytes) ||
-	    (row = malloc(size)) == NULL)
+	if (o->is_bypassed[t] || (row = allocate_row(o, size)) == NULL)
 		return false;
 	*row = (struct overlay_row){.table = t,
 	    .hash = hash,
@@ -194,11 +222,10 @@ overlay_put(
 		memcpy(row->bytes + key.n, value.p, value.n);
 	*at = row;
 	TAILQ_INSERT_TAIL(list, row, link);
-	o->bytes += size;
 	if (old != NULL) {
 		row->next = old->next;
 		TAILQ_REMOVE(list, old, link);
-		free(old);
+		free_row(o, old);
 	}
 	return true;
 }

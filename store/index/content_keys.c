@@ -179,14 +179,32 @@ add_event(struct search *s, struct slice stream, const struct new_event *ne)
 	memcpy(s->out->p + at, &head, sizeof(head));
 }
 
-/* Only once the buf is complete, since it moves as it grows. */
-static void
-point_at_keys(struct append *a, const struct buf *found)
+void
+content_keys_find(
+    struct content_rules *shared, const struct append *a, struct buf *out)
 {
-	const struct content_keys *next = (const void *)found->p;
+	struct generation *g = acquire_current(shared);
+	struct search s = {.generation = g, .out = out};
 	size_t i;
 
+	if (g == NULL)
+		return;
 	for (; a != NULL; a = a->next)
+		for (i = 0; i < a->n && !buf_failed(out); i++)
+			add_event(&s, a->stream, &a->events[i]);
+	release_generation(shared, g);
+	buf_fini(&s.text);
+	if (buf_failed(out))
+		buf_reset(out);
+}
+
+void
+content_keys_attach(struct append *a, struct slice found)
+{
+	const struct content_keys *next = (const void *)found.p;
+	size_t i;
+
+	for (; a != NULL && found.n > 0; a = a->next)
 		for (i = 0; i < a->n; i++) {
 			if (next->generation != 0)
 				a->events[i].keys = next;
@@ -195,32 +213,11 @@ point_at_keys(struct append *a, const struct buf *found)
 }
 
 void
-content_keys_attach(
-    struct content_rules *shared, struct append *first, struct buf *out)
-{
-	struct generation *g = acquire_current(shared);
-	struct search s = {.generation = g, .out = out};
-	const struct append *a;
-	size_t i;
-
-	if (g == NULL)
-		return;
-	for (a = first; a != NULL; a = a->next)
-		for (i = 0; i < a->n && !buf_failed(out); i++)
-			add_event(&s, a->stream, &a->events[i]);
-	release_generation(shared, g);
-	buf_fini(&s.text);
-	if (!buf_failed(out))
-		point_at_keys(first, out);
-}
-
-void
-content_keys_detach(struct append *a, struct buf *keys)
+content_keys_detach(struct append *a)
 {
 	size_t i;
 
 	for (; a != NULL; a = a->next)
 		for (i = 0; i < a->n; i++)
 			a->events[i].keys = NULL;
-	buf_fini(keys);
 }

@@ -44,14 +44,16 @@ uint64_t content_rules_share(
     struct content_rules *, const struct index_rules *);
 
 /*
- * For any thread: set the keys of the events in a list of appends.  They point
- * into the buf, which is empty at first.  Events get none if they are links or
- * of a system stream, if memory runs out, or if the keys would take much more
- * of it than the events.
+ * For any thread: find the keys of the events in a list of appends, and put
+ * them in an empty buf, which stays empty if memory runs out.  Events get none
+ * if they are links or of a system stream, or if their keys would take much
+ * more memory than they do.
  */
-void content_keys_attach(struct content_rules *, struct append *, struct buf *);
+void content_keys_find(
+    struct content_rules *, const struct append *, struct buf *);
 
-/* Take them away from the events again, and free the buf. */
-void content_keys_detach(struct append *, struct buf *);
+/* Let the events point into that buf, or into a copy that is aligned alike. */
+void content_keys_attach(struct append *, struct slice found);
+void content_keys_detach(struct append *);
 
 #endif

@@ -12,7 +12,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/buf.h"
 #include "lib/err.h"
 #include "store/process/writer/writer.h"
 
@@ -23,7 +22,6 @@ struct indexing;
 struct job {
 	const struct change *change;
 	struct job *next;
-	struct buf keys; /* of its events: see content_keys.h */
 	size_t bytes;
 	size_t events; /* and conditions, tasks, and those erased */
 	int64_t queued_us;

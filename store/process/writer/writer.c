@@ -252,7 +252,7 @@ tell_of(struct job *j, const struct job *next)
 		atomic_store(&j->is_done, true); /* the job may be gone now */
 		return;
 	}
-	content_keys_detach(j->change->appends, &j->keys);
+	content_keys_detach(j->change->appends);
 	j->done(j->arg, j->result); /* the append may be gone now */
 	free(j);
 }
@@ -447,8 +447,6 @@ writer_free(struct writer **wp)
 static void
 enqueue(struct writer *w, struct job *j)
 {
-	content_keys_attach(
-	    indexing_content_rules(w->indexing), j->change->appends, &j->keys);
 	j->queued_us = clock_mono_us();
 	mutex_lock(&w->loop.mutex);
 	if (j->done == NULL)
@@ -515,6 +513,7 @@ writer_write(struct writer *w, const struct change *c)
 	    .n = 1,
 	    .events = j.events,
 	    .is_cold = &w->is_cold};
+	struct buf keys = {0};
 
 	if (may_lead(w)) {
 		commit_group_complete(&group, commit_group_write(&group));
@@ -525,10 +524,14 @@ writer_write(struct writer *w, const struct change *c)
 		enqueue(w, &j); /* first, or the writer might stop without it */
 		stop_leading(w);
 	} else {
+		content_keys_find(
+		    indexing_content_rules(w->indexing), c->appends, &keys);
+		content_keys_attach(c->appends, buf_slice(&keys));
 		enqueue(w, &j);
 	}
 	await_done(w, &j);
-	content_keys_detach(c->appends, &j.keys);
+	content_keys_detach(c->appends);
+	buf_fini(&keys);
 	atomic_fetch_sub(&w->waiting, 1); /* and it may be gone */
 	return j.result;
 }
@@ -544,13 +547,32 @@ writer_is_busy(struct writer *w)
 	return is_busy;
 }
 
+/* The keys lie behind the job, so that the writer gets both from memory at
+ * once. */
+static struct job *
+new_job(struct writer *w, const struct change *c)
+{
+	struct buf keys = {0};
+	struct job *j;
+
+	content_keys_find(
+	    indexing_content_rules(w->indexing), c->appends, &keys);
+	if (keys.n > 0 && (j = malloc(sizeof(*j) + keys.n)) != NULL)
+		content_keys_attach(
+		    c->appends, slice(memcpy(j + 1, keys.p, keys.n), keys.n));
+	else
+		j = xmalloc(sizeof(*j));
+	buf_fini(&keys);
+	*j = commit_group_job(c);
+	return j;
+}
+
 void
 writer_write_later(
     struct writer *w, const struct change *c, writer_done_f *done, void *arg)
 {
-	struct job *j = xmalloc(sizeof(*j));
+	struct job *j = new_job(w, c);
 
-	*j = commit_group_job(c);
 	j->done = done;
 	j->arg = arg;
 	enqueue(w, j);

@@ -54,8 +54,9 @@ prepare(
 	    .events = &w->event,
 	    .n = 1,
 	    .who = identity_server()};
-	content_keys_attach(
+	content_keys_find(
 	    indexing_content_rules(w->indexing), &w->append, &w->keys);
+	content_keys_attach(&w->append, buf_slice(&w->keys));
 }
 
 static enum err
@@ -63,7 +64,8 @@ commit(struct writing *w)
 {
 	assert_int_equal(fixture_run(w->f, TXN_WRITE, apply_append, w), ERR_OK);
 	indexing_confirm(w->indexing);
-	content_keys_detach(&w->append, &w->keys);
+	content_keys_detach(&w->append);
+	buf_fini(&w->keys);
 	assert_null(w->event.keys);
 	new_event_fini(&w->event);
 	return w->append.outcome;
