@@ -72,14 +72,38 @@ txn_replicate(struct env *env, txn_propose_f *propose, void *arg)
 }
 
 /*
- * Commit.  If that fails, the transaction may be in the log all the same, and
- * only recovery can tell.
+ * If a commit or its flush fails, the transaction may be in the log all the
+ * same, and only recovery can tell.
  */
+static enum err
+check_commit(struct env *env, int r)
+{
+	const enum err e = env_err(r);
+
+	if (e == ERR_OK || e == ERR_DEADLOCK || e == ERR_RECOVERY)
+		return e;
+	log_error("txn", "committing: %s; the store must be recovered",
+	    db_strerror(r));
+	env_panic(env);
+	return ERR_RECOVERY;
+}
+
+enum err
+txn_flush(struct env *env)
+{
+	enum err e;
+
+	env_pin(env);
+	e = check_commit(env, flush_mark_flush(env));
+	env_unpin(env);
+	return e;
+}
+
 static enum err
 txn_commit(struct txn *tx, void *arg)
 {
 	const uint64_t undo_end = undo_log_end(tx->env->undo_log);
-	enum err e;
+	const bool needs_flush = tx->kind == TXN_WRITE && tx->env->syncs;
 	int r;
 
 	interrupt_unregister();
@@ -91,17 +115,12 @@ txn_commit(struct txn *tx, void *arg)
 		undo_log_publish(tx->env->undo_log, undo_end);
 		row_cache_commit(tx->env->row_cache, tx->ticket);
 	}
+	tx->lacks_flush = r == 0 && needs_flush && tx->may_leave_flush;
 	if (r == 0 && tx->committed != NULL)
-		tx->committed(arg);
-	if (r == 0 && tx->kind == TXN_WRITE && tx->env->syncs)
+		tx->committed(tx, arg);
+	if (r == 0 && needs_flush && !tx->lacks_flush)
 		r = flush_mark_flush(tx->env);
-	e = env_err(r);
-	if (e == ERR_OK || e == ERR_DEADLOCK || e == ERR_RECOVERY)
-		return e;
-	log_error("txn", "committing: %s; the store must be recovered",
-	    db_strerror(r));
-	env_panic(tx->env);
-	return ERR_RECOVERY;
+	return check_commit(tx->env, r);
 }
 
 /* Commit or abort.  The library frees the handle in any case. */

@@ -56,8 +56,10 @@ struct txn {
 	bool is_migrating;     /* see store_set_migrating() */
 	bool is_prefetch; /* a read that only fills caches: rows may be wrong */
 	bool lacks_chunk; /* this try has failed on an offloaded block */
-	bool needs_mark;  /* see commit_mark_touch() */
-	int64_t time;     /* of a write's first event, in ticks; 0: now */
+	bool may_leave_flush; /* of a TXN_WRITE, to its caller */
+	bool lacks_flush;     /* it has done so: call txn_flush() */
+	bool needs_mark;      /* see commit_mark_touch() */
+	int64_t time;         /* of a write's first event, in ticks; 0: now */
 	uint64_t snapshot; /* in the undo log; a write's records begin there */
 	uint64_t ticket;   /* of row_cache_begin(), for a write */
 	uint64_t end;  /* of a read: all below it is committed; 0: unknown */
@@ -70,7 +72,7 @@ struct txn {
 	/* A cache of result_streams.c, freed after each try; may be NULL. */
 	struct result_cache *result_cache;
 	/* Called with the body's argument between a commit and its flush. */
-	void (*committed)(void *arg);
+	void (*committed)(const struct txn *, void *arg);
 	/*
 	 * Called instead when a pipelined write has given up its locks, with
 	 * the time that a commit takes, or 0 if none is awaited.  The body does
@@ -100,6 +102,12 @@ enum err txn_run_once(struct env *, enum txn_kind, txn_body_f *, void *arg);
 
 /* The same for a caller that has set kind, env and end.  It awaits no block. */
 enum err txn_repeat(struct txn *, txn_body_f *, void *arg);
+
+/*
+ * Flush all commits so far.  ERR_RECOVERY: they may be lost, and the store must
+ * be recovered.
+ */
+enum err txn_flush(struct env *);
 
 /* An entry of the cluster's Raft log.  All zero: none. */
 struct log_point {

@@ -68,6 +68,7 @@ struct store {
 
 	/* Held for reading by whoever works inside; env changes under it. */
 	pthread_rwlock_t gate;
+	atomic_uint holds; /* see store_hold() */
 	struct env *env;
 	atomic_bool shut;      /* nobody may come through the gate */
 	atomic_bool is_paused; /* it was last shut for a reopening */
@@ -247,14 +248,33 @@ store_enter(struct store *st, int64_t deadline, struct env **env)
 	}
 }
 
-void
-store_exit(struct store *st, enum err e)
+static void
+report_if_broken(struct store *st, enum err e)
 {
 	if (e == ERR_RECOVERY)
 		atomic_store(&st->is_paused, false);
 	if (e == ERR_RECOVERY && !atomic_exchange(&st->shut, true))
 		custody_report(st->custody, env_panicked(st->env));
+}
+
+void
+store_exit(struct store *st, enum err e)
+{
+	report_if_broken(st, e);
 	pthread_rwlock_unlock(&st->gate);
+}
+
+void
+store_hold(struct store *st)
+{
+	atomic_fetch_add(&st->holds, 1);
+}
+
+void
+store_release(struct store *st, enum err e)
+{
+	report_if_broken(st, e);
+	atomic_fetch_sub(&st->holds, 1);
 }
 
 static void
@@ -272,12 +292,15 @@ open_gate(struct store *st)
 static bool
 drain(struct store *st, int64_t ms)
 {
-	struct timespec until = clock_mono_time(clock_mono_ms() + ms);
+	const int64_t deadline = clock_mono_ms() + ms;
+	struct timespec until = clock_mono_time(deadline);
 
 	if (pthread_rwlock_clockwrlock(&st->gate, CLOCK_MONOTONIC, &until) != 0)
 		return false;
 	pthread_rwlock_unlock(&st->gate);
-	return true;
+	while (atomic_load(&st->holds) > 0 && clock_mono_ms() < deadline)
+		clock_sleep_ms(1);
+	return atomic_load(&st->holds) == 0;
 }
 
 bool

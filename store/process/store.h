@@ -117,6 +117,13 @@ enum err store_enter(struct store *, int64_t deadline, struct env **);
 /* ERR_RECOVERY: the environment is broken; let nobody in until it is mended. */
 void store_exit(struct store *, enum err);
 
+/*
+ * From inside: keep the environment open beyond store_exit(), until any thread
+ * calls store_release().  That takes an error as store_exit() does.
+ */
+void store_hold(struct store *);
+void store_release(struct store *, enum err);
+
 /* Whether the agent that this environment was opened under still lives. */
 bool store_vouched(struct store *);
 

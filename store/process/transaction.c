@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <assert.h>
+
 #include "lib/clock.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/segments/chunk_cache.h"
@@ -50,13 +52,24 @@ check_space(struct txn *tx)
 				 : !disk_space_is_at_file_limit(tx->env);
 }
 
+/* Whether a flush proves anything: the agent may have recovered before it. */
+static bool
+has_survived(struct store *st, struct env *env)
+{
+	return env_is_sound(env) && store_is_current(st);
+}
+
+/* unflushed: as for transaction_commit(); NULL: a write is flushed here. */
 static enum err
-run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
+run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg,
+    struct env **unflushed)
 {
 	int64_t deadline = store_deadline(st);
 	struct role *role = store_role(st);
 	const bool is_replicated = kind != TXN_READ && role_has_peers(role);
-	struct txn tx = {.kind = kind, .is_migrating = store_is_migrating(st)};
+	struct txn tx = {.kind = kind,
+	    .is_migrating = store_is_migrating(st),
+	    .may_leave_flush = unflushed != NULL && !is_replicated};
 	struct env *env;
 	enum err e;
 
@@ -78,6 +91,13 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 			e = ERR_DISK_FULL;
 		else
 			e = txn_repeat(&tx, body, arg);
+		if (unflushed != NULL && tx.lacks_flush) {
+			assert(e == ERR_OK);
+			*unflushed = env;
+			store_hold(st);
+			store_exit(st, e);
+			return e;
+		}
 		if (e == ERR_OK)
 			e = await_durable(st, &tx, deadline);
 		if (e != ERR_OK && env_panicked(env))
@@ -86,7 +106,7 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 		    disk_space_is_low(env))
 			e = ERR_DISK_FULL;
 		if (e == ERR_OK && kind != TXN_READ && !is_replicated &&
-		    !(env_is_sound(env) && store_is_current(st)))
+		    !has_survived(st, env))
 			e = ERR_RECOVERY;
 		store_exit(st, e);
 		/* The cluster may have committed it, and failed over. */
@@ -100,14 +120,14 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 enum err
 transaction_read(struct store *st, transaction_f *body, void *arg)
 {
-	enum err e = run_txn(st, TXN_READ, body, arg);
+	enum err e = run_txn(st, TXN_READ, body, arg, NULL);
 
 	if (e != ERR_OFFLOADED || !bucket_turns_take())
 		return e;
 	while (e == ERR_OFFLOADED &&
 	       chunk_cache_await(store_dir(st)) != ERR_OFFLOADED) {
 		bucket_turns_note_progress();
-		e = run_txn(st, TXN_READ, body, arg);
+		e = run_txn(st, TXN_READ, body, arg, NULL);
 	}
 	chunk_cache_release();
 	bucket_turns_give();
@@ -115,13 +135,32 @@ transaction_read(struct store *st, transaction_f *body, void *arg)
 }
 
 enum err
-transaction_write(struct store *st, transaction_f *body, void *arg)
+transaction_commit(
+    struct store *st, transaction_f *body, void *arg, struct env **unflushed)
 {
-	const enum err e = run_txn(st, TXN_WRITE, body, arg);
+	const enum err e = run_txn(st, TXN_WRITE, body, arg, unflushed);
 
 	if (e == ERR_OFFLOADED)
 		chunk_cache_request(store_dir(st), NULL);
 	return e;
+}
+
+enum err
+transaction_flush(struct store *st, struct env *unflushed)
+{
+	const enum err e =
+	    txn_flush(unflushed) == ERR_OK && has_survived(st, unflushed)
+		? ERR_OK
+		: ERR_RECOVERY;
+
+	store_release(st, e);
+	return e;
+}
+
+enum err
+transaction_write(struct store *st, transaction_f *body, void *arg)
+{
+	return transaction_commit(st, body, arg, NULL);
 }
 
 static enum err

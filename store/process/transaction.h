@@ -12,6 +12,7 @@
 
 #include "lib/err.h"
 
+struct env;
 struct store;
 struct txn;
 
@@ -34,8 +35,17 @@ enum err transaction_read(struct store *, transaction_f *body, void *arg);
 enum err transaction_write(struct store *, transaction_f *body, void *arg);
 
 /*
- * The same for a read in the master's name: the node was master from its start
- * to its end, so it saw everything that was acknowledged.  ERR_NOT_MASTER,
+ * transaction_write() in two halves, for two threads.  If it sets *unflushed,
+ * the commit is not on the disk yet, and transaction_flush() must
+ * follow soon.  ERR_RECOVERY from that: the commit may be lost; write it again.
+ */
+enum err transaction_commit(
+    struct store *, transaction_f *body, void *arg, struct env **unflushed);
+enum err transaction_flush(struct store *, struct env *unflushed);
+
+/*
+ * As transaction_read(), in the master's name: the node was master from its
+ * start to its end, so it saw everything that was acknowledged. ERR_NOT_MASTER,
  * ERR_NO_MASTER: it was not.
  */
 enum err transaction_as_master(struct store *, transaction_f *body, void *arg);

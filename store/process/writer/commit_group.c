@@ -23,13 +23,6 @@
 #define MAX_EVENTS     4096 /* unless one request alone has more */
 #define MAX_CONDITIONS 128
 
-/* A commit group's transaction, which may run more than once. */
-struct attempt {
-	struct commit_group *group;
-	uint64_t begin, end; /* the next position before and after it */
-	uint64_t skipped;    /* positions between those that got no event */
-};
-
 struct job
 commit_group_job(const struct change *c)
 {
@@ -64,9 +57,9 @@ commit_group_add(struct commit_group *g, struct job *j)
 
 /* Add what the commit group wrote to the tally. */
 static void
-count_written(const struct attempt *a, int64_t since_us)
+count_written(const struct commit_group *g)
 {
-	const struct commit_group *g = a->group;
+	const int64_t since_us = g->began_us;
 	struct tally *t = store_tally(g->store);
 	uint64_t bytes = 0, granted = 0;
 	int64_t now = clock_mono_us();
@@ -81,7 +74,7 @@ count_written(const struct attempt *a, int64_t since_us)
 	}
 	tally_add(t, TALLY_APPENDS, granted);
 	tally_add(t, TALLY_EVENT_BYTES, bytes);
-	tally_add(t, TALLY_EVENTS, a->end - a->begin - a->skipped);
+	tally_add(t, TALLY_EVENTS, g->end - g->begin - g->skipped);
 	tally_add(t, TALLY_COMMITS, 1);
 	tally_add(t, TALLY_COMMIT_US, (uint64_t)(now - since_us));
 	tally_peak(t, TALLY_PEAK_COMMIT_US, (uint64_t)(now - since_us), now);
@@ -108,21 +101,20 @@ note_erasures(const struct commit_group *g)
 static void
 announce_stream(void *arg, struct slice stream)
 {
-	const struct attempt *a = arg;
+	const struct commit_group *g = arg;
 
-	wakeup_announce(store_wakeup(a->group->store), stream, a->end);
+	wakeup_announce(store_wakeup(g->store), stream, g->end);
 }
 
 static void
-announce(struct attempt *a)
+announce(struct commit_group *g)
 {
-	const struct commit_group *g = a->group;
 	size_t i;
 
 	for (i = 0; i < g->n; i++)
 		if (change_outcome(g->jobs[i]->change) == ERR_OK)
 			change_each_stream(
-			    g->jobs[i]->change, announce_stream, a);
+			    g->jobs[i]->change, announce_stream, g);
 	note_erasures(g);
 }
 
@@ -132,15 +124,14 @@ announce(struct attempt *a)
  * same.  That holds for streams alone, see store/groups/delivery/acknowledge.c.
  */
 static bool
-may_be_lost(const struct attempt *a)
+may_be_lost(const struct commit_group *g)
 {
-	const struct commit_group *g = a->group;
 	struct role *role = store_role(g->store);
 	const struct task *t;
 	size_t i;
 
 	/* An event that it delivers may still be on its way to the disk. */
-	if (role_has_peers(role) || role_acked(role) < a->end)
+	if (role_has_peers(role) || role_acked(role) < g->end)
 		return false;
 	for (i = 0; i < g->n; i++) {
 		t = g->jobs[i]->change->tasks;
@@ -151,12 +142,12 @@ may_be_lost(const struct attempt *a)
 }
 
 static void
-on_commit(void *arg)
+on_commit(const struct txn *tx, void *arg)
 {
-	struct commit_group *g = ((struct attempt *)arg)->group;
+	struct commit_group *g = arg;
 
 	indexing_confirm(g->indexing);
-	if (g->committed != NULL)
+	if (g->committed != NULL && !tx->lacks_flush)
 		g->committed(g->arg);
 }
 
@@ -164,7 +155,7 @@ on_commit(void *arg)
 static void
 on_submit(void *arg, unsigned int commit_ms)
 {
-	struct commit_group *g = ((struct attempt *)arg)->group;
+	struct commit_group *g = arg;
 
 	if (g->submitted != NULL)
 		g->submitted(g->arg, commit_ms);
@@ -175,14 +166,14 @@ on_submit(void *arg, unsigned int commit_ms)
  * master's, and serves submit_confirm_end() like any other outcome.
  */
 static enum err
-refuse_changes(struct attempt *a, const struct rows *rows)
+refuse_changes(struct commit_group *g, const struct rows *rows)
 {
 	size_t i;
 
-	for (i = 0; i < a->group->n; i++)
-		change_refuse(a->group->jobs[i]->change);
-	a->begin = a->end = rows->next.position;
-	a->skipped = 0;
+	for (i = 0; i < g->n; i++)
+		change_refuse(g->jobs[i]->change);
+	g->begin = g->end = rows->next.position;
+	g->skipped = 0;
 	return ERR_OK;
 }
 
@@ -193,8 +184,7 @@ refuse_changes(struct attempt *a, const struct rows *rows)
 static enum err
 apply_changes(struct txn *tx, void *arg)
 {
-	struct attempt *a = arg;
-	struct commit_group *g = a->group;
+	struct commit_group *g = arg;
 	struct rows rows = {.indexing = g->indexing};
 	struct append_batch shared = {.rows = &rows};
 	size_t i;
@@ -207,25 +197,25 @@ apply_changes(struct txn *tx, void *arg)
 	tx->committed = on_commit;
 	tx->submitted = on_submit;
 	if ((e = rows_begin(&rows, tx)) != ERR_OK)
-		return e == ERR_READ_ONLY ? refuse_changes(a, &rows) : e;
+		return e == ERR_READ_ONLY ? refuse_changes(g, &rows) : e;
 	/* Another process may have written while this one waited. */
 	tx->time = shared.now = clock_now_ticks();
-	a->begin = rows.next.position;
+	g->begin = rows.next.position;
 	if (g->events > 1)
 		overlay_begin_group(tx);
 	for (i = 0; i < g->n; i++)
 		if ((e = change_apply(g->jobs[i]->change, &shared)) != ERR_OK)
 			return e;
 	store_stop_if_lost(g->store);
-	a->end = rows.next.position;
-	a->skipped = rows.skipped;
+	g->end = rows.next.position;
+	g->skipped = rows.skipped;
 	tx->kind =
-	    a->end == a->begin && may_be_lost(a) ? TXN_WRITE_HELD : TXN_WRITE;
-	if (a->end == a->begin)
+	    g->end == g->begin && may_be_lost(g) ? TXN_WRITE_HELD : TXN_WRITE;
+	if (g->end == g->begin)
 		return ERR_OK;
 	if ((e = event_log_begin_flush(tx)) != ERR_OK)
 		return e;
-	announce(a);
+	announce(g);
 	/* Another thread packs the events meanwhile. */
 	if ((e = rows_end(&rows)) != ERR_OK || !overlay_is_group(tx))
 		return e;
@@ -248,42 +238,58 @@ prefetch_if_cold(const struct commit_group *g)
 }
 
 static enum err
-run_transaction(struct attempt *a)
+run_transaction(struct commit_group *g)
 {
-	const struct commit_group *g = a->group;
 	uint64_t pages, before;
 	enum err e;
 
 	if (g->is_cold == NULL || g->events < PREFETCH_MIN_EVENTS)
-		return transaction_write(g->store, apply_changes, a);
+		return transaction_commit(
+		    g->store, apply_changes, g, &g->unflushed);
 	pages = prefetch_if_cold(g);
 	before = env_io_own_pages();
-	e = transaction_write(g->store, apply_changes, a);
+	e = transaction_commit(g->store, apply_changes, g, &g->unflushed);
 	pages += env_io_own_pages() - before;
 	atomic_store(g->is_cold, prefetch_pays(g->events, pages));
 	return e;
 }
 
 enum err
-commit_group_write(struct commit_group *g)
+commit_group_commit(struct commit_group *g)
 {
-	struct attempt a = {.group = g};
 	struct role *role = store_role(g->store);
-	int64_t since_us = clock_mono_us();
-	enum err e;
 
 	g->is_early = false;
-	if (role_has_peers(role) && !role_is_master(role, NULL))
+	g->has_begun = !role_has_peers(role) || role_is_master(role, NULL);
+	if (!g->has_begun)
 		return ERR_NOT_MASTER;
-	tally_begin_commit(store_tally(g->store), since_us);
-	e = run_transaction(&a);
+	g->began_us = clock_mono_us();
+	tally_begin_commit(store_tally(g->store), g->began_us);
+	return run_transaction(g);
+}
+
+enum err
+commit_group_flush(struct commit_group *g, enum err e)
+{
+	if (!g->has_begun)
+		return e;
+	if (g->unflushed != NULL &&
+	    (e = transaction_flush(g->store, g->unflushed)) == ERR_RECOVERY)
+		e = transaction_write(g->store, apply_changes, g);
+	g->unflushed = NULL;
 	tally_end_commit(store_tally(g->store), clock_mono_us());
 	store_stop_if_lost(g->store);
 	if (e != ERR_OK)
 		return e;
-	role_raise_acked(role, a.end);
-	count_written(&a, since_us);
+	role_raise_acked(store_role(g->store), g->end);
+	count_written(g);
 	return ERR_OK;
+}
+
+enum err
+commit_group_write(struct commit_group *g)
+{
+	return commit_group_flush(g, commit_group_commit(g));
 }
 
 /*

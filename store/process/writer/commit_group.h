@@ -17,6 +17,7 @@
 
 #define COMMIT_GROUP_MAX_JOBS 1024 /* 10% faster for BatchAppend than 256 */
 
+struct env;
 struct indexing;
 
 struct job {
@@ -45,8 +46,8 @@ struct commit_group {
 	/* Whether to prefetch, as each group tells the next.  NULL: never. */
 	atomic_bool *is_cold;
 	/*
-	 * Called when commit_group_write() has committed, before the flush; may
-	 * be NULL. From then on, another commit group may use the indexing.
+	 * Called at a commit that does not set unflushed; may be NULL.  After
+	 * either kind, another commit group may use the indexing.
 	 */
 	void (*committed)(void *arg);
 	/* Likewise for a pipelined write: see struct txn. */
@@ -60,6 +61,13 @@ struct commit_group {
 	 */
 	uint64_t follows;
 	bool is_early; /* out: it was not written, because of such a recovery */
+	struct env *unflushed; /* see transaction_commit() */
+
+	/* Private, and of its latest try. */
+	bool has_begun;
+	int64_t began_us;
+	uint64_t begin, end; /* the next position before and after it */
+	uint64_t skipped;    /* positions between those that got no event */
 };
 
 /* Add a job.  False: the commit group is full; an empty one takes any job. */
@@ -67,6 +75,11 @@ bool commit_group_add(struct commit_group *, struct job *);
 
 /* Execute all jobs in one transaction.  The errors of writer_write(). */
 enum err commit_group_write(struct commit_group *);
+
+/* The same in two halves.  Any thread calls the second, with the first's
+ * result. */
+enum err commit_group_commit(struct commit_group *);
+enum err commit_group_flush(struct commit_group *, enum err);
 
 /*
  * Give each job its result or mark it unfinished, after commit_group_write()

@@ -48,6 +48,9 @@ struct writer {
 	struct loop others[MAX_LANES - 1]; /* only for their threads */
 	uint32_t nothers;
 	pthread_cond_t group_finished;
+	struct lane
+	    *handed;       /* committed, for an idle thread to flush; or NULL */
+	unsigned int idle; /* threads that wait for a commit group */
 	struct job *first, **last;
 	size_t queued;    /* events of those jobs */
 	size_t under_way; /* events of the unfinished commit groups */
@@ -68,12 +71,13 @@ struct writer {
 	bool is_pipelined; /* the latest group is */
 };
 
-/* One of the writer's threads. */
+/* A commit group that is under way, on one of the writer's threads. */
 struct lane {
 	struct writer *writer;
 	struct commit_group group;
 	uint32_t round;
 	bool is_applying;
+	enum err result; /* of its transaction */
 	struct job *jobs[COMMIT_GROUP_MAX_JOBS];
 };
 
@@ -147,13 +151,14 @@ share_of_load(const struct writer *w)
 	return MAX(MIN_SHARE_EVENTS, (w->queued + w->under_way) / 2);
 }
 
-static void
-fill_group(struct lane *l)
+static struct lane *
+new_lane(struct writer *w)
 {
-	struct writer *w = l->writer;
+	struct lane *l = xmalloc(sizeof(*l));
 	const size_t share = share_of_load(w);
 	struct job *j;
 
+	l->writer = w;
 	l->group = (struct commit_group){.store = w->store,
 	    .indexing = w->indexing,
 	    .jobs = l->jobs,
@@ -174,6 +179,7 @@ fill_group(struct lane *l)
 	for (; j != NULL; j = j->next)
 		atomic_store(&j->round, w->round);
 	tally_move(store_tally(w->store), TALLY_QUEUED, -(int64_t)l->group.n);
+	return l;
 }
 
 static void
@@ -186,6 +192,7 @@ finish_group(struct lane *l)
 	w->under_way -= l->group.events;
 	if (++w->finished != w->round)
 		pthread_cond_broadcast(&w->group_finished);
+	free(l);
 }
 
 static bool
@@ -195,28 +202,33 @@ may_stop(const struct writer *w)
 }
 
 /*
- * Finish the lane's commit group, and wait for its next.  False: the queue is
- * empty and the writer is to stop.
+ * Wait for a commit group to begin, or to flush.  NULL: the queue is empty and
+ * the writer is to stop.
  */
-static bool
-take_group(struct lane *l)
+static struct lane *
+take_group(struct writer *w, bool may_flush)
 {
-	struct writer *w = l->writer;
-	bool goes_on;
+	struct lane *l;
 
-	mutex_lock(&w->loop.mutex);
-	if (l->group.n > 0)
-		finish_group(l);
-	while (!(goes_on = may_begin(w)) && !may_stop(w))
+	assert(mutex_is_held(&w->loop.mutex));
+	while (!(may_flush && w->handed != NULL) && !may_begin(w) &&
+	       !may_stop(w)) {
+		w->idle++;
 		mutex_wait(&w->loop.mutex, &w->loop.changed);
-	if (goes_on)
-		fill_group(l);
-	else
-		pthread_cond_signal(&w->loop.changed);
-	mutex_unlock(&w->loop.mutex);
-	if (goes_on)
-		note_wait(w, l->jobs[0]);
-	return goes_on;
+		w->idle--;
+		may_flush = true;
+	}
+	if (may_flush && (l = w->handed) != NULL) {
+		w->handed = NULL;
+		if (may_begin(w) ||
+		    may_stop(w)) /* it may have taken that signal */
+			pthread_cond_signal(&w->loop.changed);
+		return l;
+	}
+	if (may_begin(w))
+		return new_lane(w);
+	pthread_cond_signal(&w->loop.changed);
+	return NULL;
 }
 
 /* Wait for the previous commit group.  Returns whether the next has begun. */
@@ -367,11 +379,44 @@ dispose_of_jobs(struct lane *l)
 		writer_wake(l->writer);
 }
 
-static void
-carry_out(struct lane *l)
+/*
+ * Under load, leave the flush of a committed group to an idle thread, and go on
+ * with the next.  If that thread began the next one instead, nothing would be
+ * written until it has a processor, and it would find that one's caches cold.
+ */
+static bool
+hand_over(struct lane *l)
 {
 	struct writer *w = l->writer;
-	enum err e = commit_group_write(&l->group);
+	bool is_handed;
+
+	mutex_lock(&w->loop.mutex);
+	l->is_applying = w->is_applying = false;
+	w->opening = l->group.opening;
+	is_handed = w->idle > 0 && w->handed == NULL &&
+		    (may_begin(w) || l->group.events >= OVERLAP_EVENTS);
+	if (is_handed)
+		w->handed = l;
+	if (is_handed || may_begin(w))
+		pthread_cond_signal(&w->loop.changed);
+	mutex_unlock(&w->loop.mutex);
+	return is_handed;
+}
+
+/* True: another thread has the lane now. */
+static bool
+commit_lane(struct lane *l)
+{
+	note_wait(l->writer, l->jobs[0]);
+	l->result = commit_group_commit(&l->group);
+	return l->group.unflushed != NULL && hand_over(l);
+}
+
+static void
+complete_lane(struct lane *l)
+{
+	struct writer *w = l->writer;
+	enum err e = commit_group_flush(&l->group, l->result);
 	bool is_followed = await_earlier(l);
 
 	commit_group_complete(
@@ -390,12 +435,21 @@ carry_out(struct lane *l)
 static void *
 run_lane(void *arg)
 {
-	struct lane *l = xcalloc(1, sizeof(*l));
+	struct writer *w = arg;
+	bool has_handed = false;
+	struct lane *l;
 
-	l->writer = arg;
-	while (take_group(l))
-		carry_out(l);
-	free(l);
+	mutex_lock(&w->loop.mutex);
+	while ((l = take_group(w, !has_handed)) != NULL) {
+		mutex_unlock(&w->loop.mutex);
+		has_handed = l->is_applying && commit_lane(l);
+		if (!has_handed)
+			complete_lane(l);
+		mutex_lock(&w->loop.mutex);
+		if (!has_handed)
+			finish_group(l);
+	}
+	mutex_unlock(&w->loop.mutex);
 	return NULL;
 }
 

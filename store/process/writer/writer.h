@@ -5,8 +5,8 @@
  * that asks.  Those that come meanwhile wait for a thread of the writer's, or
  * leave word what to call: it puts all that wait into one transaction, commits
  * it, and tells each of them: what costs is the commit, which waits for the
- * disk.  The writer has two threads, so that under load one transaction runs
- * while the one before it is flushed.  It starts more if a cluster pipelines
+ * disk.  The writer has two threads, so that under load one runs transactions
+ * while the other flushes them.  It starts more if a cluster pipelines
  * its writes, see txn.h.  Changes are written, and their results told, in the
  * order in which they came.
  *
