@@ -2,11 +2,11 @@
 
 A store is filled with the shop's events, and then gets --rate more each second.  Each
 append is timed from when it was due, so a stall counts for all that wait behind it.
-All the while:
+Beside them run:
 
   backup    a continuous one goes to a folder, and `rillctl backup` runs each minute
   group     a consumer takes and acknowledges the messages of $ce-order
-  scavenge  a fiftieth of the complete streams is deleted and scavenged, again and again
+  scavenge  a tenth of the complete streams is deleted and scavenged, with --pause in between
 
 It fails unless each of them has done its work.
 """
@@ -38,7 +38,7 @@ from parts import calls
 MAX_P999_MS = 50
 IN_FLIGHT = 4096  # so that the client goes on sending during a stall
 CATEGORY, MESSAGES_AT_ONCE = "$ce-order", 100
-DELETE_EVERY, DELETERS = 50, 4
+DELETE_EVERY, DELETERS = 10, 4
 BACKUP_SECONDS, SAMPLE_SECONDS, CATCH_UP_SECONDS = 60, 1, 120
 SLOWEST_SECONDS = 5  # that are listed
 
@@ -58,6 +58,7 @@ class Trial:
 
     def __init__(self, node: Node, options: argparse.Namespace) -> None:
         self.node, self.rate, self.seconds = node, options.rate, 60 * options.minutes
+        self.pause = options.pause
         self.shop = workloads.shop(options.scale)
         self.start = options.millions * workloads.million(options.scale)
         self.events = round(self.rate * self.seconds)
@@ -103,6 +104,7 @@ class Trial:
             if doomed:
                 next_streams[remainder] = doomed[-1] + DELETE_EVERY
                 self.remove(doomed)
+                self.is_over.wait(self.pause)
 
     def remove(self, streams: range) -> None:
         began = self.now()
@@ -190,6 +192,8 @@ def read_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--minutes", type=float, default=10)
     parser.add_argument("--rate", type=int, default=5000, help="events a second; default 5000")
+    parser.add_argument("--pause", type=float, default=300, metavar="SECONDS",
+                        help="between scavenges, each of which ends with a purge; default 300")
     parser.add_argument("--millions", type=int, default=1, help="of events that the store has before")
     parser.add_argument("--scale", type=float, default=1, metavar="FACTOR",
                         help="for those, and for the number of open streams")
@@ -198,6 +202,8 @@ def read_options() -> argparse.Namespace:
     options = parser.parse_args()
     if min(options.minutes, options.rate, options.millions, options.scale) <= 0:
         parser.error("all numbers must be above 0")
+    if options.pause < 0:
+        parser.error("--pause must be 0 or more")
     return options
 
 
