@@ -48,9 +48,8 @@ struct writer {
 	struct loop others[MAX_LANES - 1]; /* only for their threads */
 	uint32_t nothers;
 	pthread_cond_t group_finished;
-	struct lane
-	    *handed;       /* committed, for an idle thread to flush; or NULL */
-	unsigned int idle; /* threads that wait for a commit group */
+	struct lane *handed; /* for an idle thread to flush; or NULL */
+	unsigned int idle;   /* threads that wait for a commit group */
 	struct job *first, **last;
 	size_t queued;    /* events of those jobs */
 	size_t under_way; /* events of the unfinished commit groups */
@@ -220,8 +219,8 @@ take_group(struct writer *w, bool may_flush)
 	}
 	if (may_flush && (l = w->handed) != NULL) {
 		w->handed = NULL;
-		if (may_begin(w) ||
-		    may_stop(w)) /* it may have taken that signal */
+		/* The signal that woke this thread may have been for those. */
+		if (may_begin(w) || may_stop(w))
 			pthread_cond_signal(&w->loop.changed);
 		return l;
 	}
@@ -601,8 +600,7 @@ writer_is_busy(struct writer *w)
 	return is_busy;
 }
 
-/* The keys lie behind the job, so that the writer gets both from memory at
- * once. */
+/* The keys of its events lie behind it, and are freed with it. */
 static struct job *
 new_job(struct writer *w, const struct change *c)
 {

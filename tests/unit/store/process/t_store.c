@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -67,6 +68,43 @@ patience_ends_without_an_agent(void **state)
 	    ERR_UNAVAILABLE);
 	assert_int_equal(fixture_read(&n->f, "s", all, pg), ERR_UNAVAILABLE);
 	page_free(&pg);
+}
+
+static enum err
+touch_counters(struct txn *tx, void *unused)
+{
+	struct counters c;
+	const enum err e = tbl_counters_get_for_update(tx, &c);
+
+	(void)unused;
+	return e == ERR_OK ? tbl_counters_put(tx, &c) : e;
+}
+
+static void *
+detach_store(void *store)
+{
+	store_detach(store);
+	return NULL;
+}
+
+static void
+a_commit_keeps_the_store_open_until_its_flush(void **state)
+{
+	struct store *st = ((struct node *)*state)->f.store;
+	const int64_t deadline = clock_mono_ms() + FIXTURE_PATIENCE_MS;
+	struct env *unflushed = NULL;
+	pthread_t closer;
+
+	assert_int_equal(
+	    transaction_commit(st, touch_counters, NULL, &unflushed), ERR_OK);
+	assert_non_null(unflushed);
+	assert_int_equal(pthread_create(&closer, NULL, detach_store, st), 0);
+	while (store_is_open(st) && clock_mono_ms() < deadline)
+		clock_sleep_ms(1);
+	clock_sleep_ms(IMPATIENT_MS); /* for it to close, if it did not wait */
+	assert_int_equal(pthread_tryjoin_np(closer, NULL), EBUSY);
+	assert_int_equal(transaction_flush(st, unflushed), ERR_OK);
+	assert_int_equal(pthread_join(closer, NULL), 0);
 }
 
 /* As if the writer still waited for the disk. */
@@ -666,6 +704,7 @@ main(void)
 	    WITHOUT_AGENT(work_waits_for_an_agent_to_come),
 	    WITHOUT_AGENT(patience_ends_without_an_agent),
 	    WITHOUT_AGENT(what_may_be_lost_is_not_shown),
+	    WITH_AGENT(a_commit_keeps_the_store_open_until_its_flush),
 	    WITHOUT_AGENT(patience_ends_when_the_agent_has_stopped),
 	    WITH_AGENT(a_stopped_agent_leaves_everything_to_the_next),
 	    WITHOUT_AGENT(
