@@ -17,8 +17,7 @@
 /* In one transaction, for which appends wait. */
 #define REMOVALS_AT_ONCE 2048
 
-/* Of blocks.  The end of each transaction queues for a mutex with the writer.
- */
+/* Blocks in one transaction, whose end takes a mutex that the writer needs. */
 #define READ_AT_ONCE       64
 #define READ_AT_ONCE_BYTES ((uint64_t)256 << 10)
 

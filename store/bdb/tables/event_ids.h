@@ -41,8 +41,7 @@ struct new_ids {
 	size_t n;
 };
 
-/* Add all of them, or none.  ERR_TAKEN: the stream knows one, or two are equal.
- */
+/* Add all or none.  ERR_TAKEN: the stream knows one, or two are equal. */
 enum err tbl_event_ids_insert_all(struct txn *, const struct new_ids *);
 
 /* Forget an id.  ERR_NO_EVENT: the stream does not know it. */

@@ -76,8 +76,7 @@ bool commit_group_add(struct commit_group *, struct job *);
 /* Execute all jobs in one transaction.  The errors of writer_write(). */
 enum err commit_group_write(struct commit_group *);
 
-/* The same in two halves.  Any thread calls the second, with the first's
- * result. */
+/* The same in halves; any thread calls the second with the first's result. */
 enum err commit_group_commit(struct commit_group *);
 enum err commit_group_flush(struct commit_group *, enum err);
 
