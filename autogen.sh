@@ -25,21 +25,21 @@ front_packages="nginx apache2-bin libapache2-mod-fcgid lighttpd-mod-openssl
     haproxy openssl"
 # The destinations of `make check-sinks`; tests/sinks/install.sh gets Kafka.
 sink_packages="postgresql pgbouncer kcat"
+# What the builds of earlier releases need besides.
+release_packages="libhttp-parser-dev libsystemd-dev"
 # Only --enable-fuzz, `make format-check`, `make check-valgrind`, `make cppcheck`,
-# `make lint` and `make deb` use these, and .ci/run, whose builds of older releases
-# need http-parser.
+# `make lint`, `make deb` and .ci/run use these.
 dev_packages="clang clang-format cppcheck libclang-rt-dev valgrind shellcheck
-    pyflakes3 debhelper mmdebstrap python3-pip python3-venv libhttp-parser-dev ccache
-    llvm mold"
+    pyflakes3 debhelper mmdebstrap python3-pip python3-venv ccache llvm mold
+    $release_packages"
 
 # What `make deb` and `make bundle` need: debian/control has the same libraries.
 deb_packages="debhelper dpkg-dev fakeroot lighttpd-mod-openssl python3"
 
-# What `make bench` compares with; without wrk it measures nothing.  It builds
-# Rill 0.4.0, which needs http-parser.
+# What `make bench` compares with; without wrk it measures nothing.
 bench_packages="wrk postgresql redis-server redis-tools etcd-server $front_packages
     python3 python3-pytest python3-grpcio python3-h2 python3-protobuf iproute2
-    libhttp-parser-dev"
+    $release_packages"
 
 preset=/run/systemd/system-preset/50-rill-autogen.preset
 # Empty on a Debian that has all the packages.
