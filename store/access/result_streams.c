@@ -27,6 +27,7 @@
 
 #define MAX_RECENT   4    /* events; more are taken to have a result */
 #define MAX_SEARCHED 1024 /* streams */
+#define MANY_LOOKUPS 32   /* of metastreams; they cost as much as the names */
 
 /* Events that are no results, by stream id, so that each is read only once. */
 static pthread_mutex_t searched_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -737,14 +738,38 @@ find_chosen_list(struct txn *tx, struct slice name, struct slice acl, bool *has)
 	return e;
 }
 
+/*
+ * ERR_NO_STREAM: the stream has no metadata, or no definition gives its name.
+ * A page of an index asks this for hundreds of streams, so a read goes over to
+ * the names, which are in memory.  It does not fetch offloaded ones for that.
+ */
+static enum err
+find_metadata(struct txn *tx, struct slice name)
+{
+	char meta[STREAM_MAX_META_NAME];
+	struct stream_record r;
+	enum err e;
+
+	if (tx->kind == TXN_READ && ++tx->metadata_lookups == MANY_LOOKUPS) {
+		e = result_names_update(tx);
+		tx->knows_result_names = e == ERR_OK;
+		if (e == ERR_DEADLOCK && tx->lacks_chunk)
+			event_log_do_without(tx);
+		else if (e != ERR_OK && e != ERR_CORRUPT)
+			return e;
+	}
+	if (name.n > STREAM_MAX_NAME ||
+	    (tx->knows_result_names && !result_names_include(name)))
+		return ERR_NO_STREAM;
+	return tbl_streams_get(tx, name_meta(meta, name), &r);
+}
+
 /* ERR_NO_STREAM: its name, or its lack of metadata, rules out results. */
 static enum err
 find_candidate(struct txn *tx, struct slice name, const struct settings *s)
 {
 	static const char *const endings[] = {
 	    "-result", "-partitions", "-checkpoint", "-state"};
-	char meta[STREAM_MAX_META_NAME];
-	struct stream_record r;
 	struct json_value list;
 	size_t i;
 
@@ -753,9 +778,7 @@ find_candidate(struct txn *tx, struct slice name, const struct settings *s)
 	if (!slice_starts(name, NAME_OF_OUTPUT)) {
 		if (s->acl.n > 0 || s->max_count > 0 || s->max_age > 0)
 			return ERR_OK;
-		return name.n > STREAM_MAX_NAME
-			   ? ERR_NO_STREAM
-			   : tbl_streams_get(tx, name_meta(meta, name), &r);
+		return find_metadata(tx, name);
 	}
 	for (i = 0; i < ARRAY_SIZE(endings); i++)
 		if (ends_with(name, slice_str(endings[i])))

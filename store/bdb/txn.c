@@ -393,6 +393,8 @@ repeat_body(struct txn *tx, txn_body_f *body, void *arg)
 			tx->forget(tx);
 		free(tx->result_cache);
 		tx->result_cache = NULL;
+		tx->metadata_lookups = 0;
+		tx->knows_result_names = false;
 		if (e != ERR_DEADLOCK)
 			return e;
 		if (tx->lacks_chunk)

@@ -71,6 +71,8 @@ struct txn {
 	void (*forget)(struct txn *); /* called after each try; may be NULL */
 	/* A cache of result_streams.c, freed after each try; may be NULL. */
 	struct result_cache *result_cache;
+	unsigned int metadata_lookups; /* by result_streams.c, in this try */
+	bool knows_result_names;       /* this try has updated result_names.h */
 	/* Called with the body's argument between a commit and its flush. */
 	void (*committed)(const struct txn *, void *arg);
 	/*

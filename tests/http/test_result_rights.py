@@ -66,6 +66,20 @@ def test_links_and_indexes_do_not_show_them(projecting: Node, pay: str, staff: H
         assert [b"ninety" in page.body for page in pages] == [False, True], feed
 
 
+def test_a_page_of_many_streams_does_not_show_them(projecting: Node, pay: str, staff: Headers) -> None:
+    """After some streams, a read no longer looks up each one's metadata."""
+    for number in range(40):
+        write(projecting, f"sum{pay}-open{number}", [event({})])
+    make(projecting, pay, f"fromCategory('{pay}'){LAST}.outputTo('sum{pay}-1')")
+    await_state(projecting, pay, SECRET)
+    assert readers(projecting, f"sum{pay}-1", staff) == [200]
+    set_metadata(projecting, f"sum{pay}-1", {}, ADMIN)
+    pages = [projecting.request("GET", f"/streams/%24ce-sum{pay}/0/forward/100",
+                                headers={"Accept": "application/x-ndjson", **who}) for who in ({}, staff)]
+    assert [page.body.count(b"\n") for page in pages] == [40, 41]
+    assert [b"ninety" in page.body for page in pages] == [False, True]
+
+
 def test_a_projection_of_results_is_closed_as_they_are(projecting: Node, pay: str, staff: Headers) -> None:
     make(projecting, pay, f"fromCategory('{pay}'){LAST}.outputState()")
     make(projecting, f"next{pay}", f"fromStream('$projections-{pay}-result'){LAST}.outputState()")
