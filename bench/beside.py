@@ -12,7 +12,6 @@ import argparse
 import dataclasses
 import os
 import pathlib
-import signal
 import statistics
 import subprocess
 import sys
@@ -107,7 +106,6 @@ def main() -> None:
     parser.add_argument("parts", nargs="+", metavar="PART", help="see speed --help")
     parser.add_argument("--rounds", type=int, default=3)
     options, more = parser.parse_known_args()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     try:
         other = (release_build.find(options.other, []) if options.other in release_build.COMMITS
                  else pathlib.Path(options.other).resolve())

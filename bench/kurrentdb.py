@@ -16,7 +16,6 @@ import datetime
 import os
 import pathlib
 import secrets
-import signal
 import sys
 import tempfile
 import time
@@ -31,6 +30,7 @@ from kurrentdb_server import Refusal, Server
 from meter import Cost, Meter, process_seconds
 from node import BUILD, Node
 from parts.shop import READERS
+from processes import family
 from results import BRIEF_WARM_SECONDS, Row, in_order_of
 
 THEIRS = "KurrentDB"
@@ -226,14 +226,19 @@ def read_options() -> argparse.Namespace:
         parser.error("--rounds, --millions and --scale must be above 0, and --seconds not below")
     if options.pid is not None and (options.pid <= 0 or process_seconds(options.pid) is None):
         parser.error(f"there is no process {options.pid}.  Leave out --pid if the server runs elsewhere")
+    if options.pid is not None and os.getpid() in family(options.pid):
+        parser.error(f"process {options.pid} has started this benchmark, so it is not the server")
     if not os.path.isdir(options.folder):
         parser.error(f"there is no folder {options.folder}")
+    if options.out.exists() and not options.out.is_dir():
+        parser.error(f"--out names a folder, and {options.out} is a file")
+    if not (BUILD / "launcher/rill").exists():
+        parser.error(f"there is no build of Rill in {BUILD}.  Run make bench in a build folder")
     return options
 
 
 def main() -> None:
     options, prefix = read_options(), f"{PREFIX}{secrets.token_hex(4)}_"
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     try:
         theirs = kurrentdb_server.parse(options.url)
         theirs.pid, version = options.pid, theirs.version()

@@ -19,7 +19,6 @@ import itertools
 import json
 import pathlib
 import secrets
-import signal
 import sys
 import tempfile
 import threading
@@ -209,7 +208,6 @@ def read_options() -> argparse.Namespace:
 
 def main() -> None:
     options = read_options()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     shipping.SECONDS = 3600
     with tempfile.TemporaryDirectory(dir=options.folder, prefix="rill-bench.") as name:
         folder = pathlib.Path(name).resolve()

@@ -16,7 +16,6 @@ import argparse
 import contextlib
 import datetime
 import pathlib
-import signal
 import sys
 import tempfile
 import traceback
@@ -125,7 +124,6 @@ def read_options() -> argparse.Namespace:
 def main() -> None:
     options = read_options()
     sys.stdout.reconfigure(line_buffering=True)
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     with contextlib.ExitStack() as stack:
         folder = pathlib.Path(options.keep or stack.enter_context(
             tempfile.TemporaryDirectory(dir=".", prefix="rill-bench."))).resolve()

@@ -17,7 +17,6 @@ import argparse
 import contextlib
 import pathlib
 import shutil
-import signal
 import sys
 import tempfile
 import time
@@ -222,7 +221,6 @@ def read_options():
 
 def main():
     options = read_options()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     measured = measure_all(options)
     failed = [name for name, part in measured.items() if part is None]
     if len(failed) < len(measured):

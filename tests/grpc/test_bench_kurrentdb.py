@@ -69,6 +69,16 @@ def test_likely_mistakes_get_a_sentence_without_the_password(server: LaunchedNod
         assert done.returncode == 1 and sentence in done.stdout and "s3cret" not in done.stdout, done.stdout
 
 
+def test_wrong_options_are_refused_before_anything_is_written(server: LaunchedNode, tmp_path: pathlib.Path) -> None:
+    for arguments, environment, sentence in [
+            ([f"--pid={os.getpid()}"], {}, "has started this benchmark"),
+            ([f"--out={__file__}"], {}, "is a file"),
+            ([], {"RILL_BUILDDIR": str(tmp_path)}, "there is no build of Rill")]:
+        done = bench(tmp_path, server.url, "--yes", *arguments, **environment)
+        assert done.returncode == 2 and sentence in done.stdout, done.stdout
+    assert not users_streams(server)
+
+
 def test_tls_needs_a_certificate_that_is_trusted(tmp_path: pathlib.Path) -> None:
     authority = Authority(tmp_path)
     with started(SecureNode(tmp_path / "theirs", authority)) as node:
