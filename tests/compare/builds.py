@@ -43,6 +43,7 @@ MASKS = [
     # Measurements of the processes, and the lengths that depend on them.
     ("GET /(stats|metrics|gateway/metrics)", rb"(?<=[ >])[\d.]+(?=,?$|<)|\d+%"),
     ("GET /metrics", rb'(?<=pid=")\d+'),
+    ("GET /stats|Monitoring/Stats", rb"\d\d:\d\d:\d\d\.\d{7}"),  # measureTime
     ("Monitoring/Stats", rb"^\0.{4}|\n.(?=\n)|\x12.[\d.]+"),
     ("GET /admin/scavenge", rb'(?:Length|"milliseconds"|"bytes\w+"): \d+'),
     (".", rb"timeTaken\W+[\d:.]+"),  # of a scavenge, wherever $all is read
