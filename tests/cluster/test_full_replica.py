@@ -53,9 +53,9 @@ def start(make_lab: Callable[..., Lab]) -> Iterator[Start]:
         box.close()
 
 
-def append_junk(master: ClusterNode, megabytes: int) -> None:
+def append_junk(master: ClusterNode, megabytes: int, stream: str = "junk") -> None:
     for _ in range(megabytes // 2):
-        answer = master.request("POST", path("junk"), os.urandom(2 * MIB),
+        answer = master.request("POST", path(stream), os.urandom(2 * MIB),
                                 {"Content-Type": BYTES, "ES-EventType": "large", "ES-EventId": new_id()})
         assert answer.status == 201, answer.body
 
@@ -74,7 +74,8 @@ def fill_and_scavenge(lab: Lab, box: Box) -> None:
                START_SECONDS, "it has closed its segments")
     allocate_logs(box)
     box.leave_only(2 * MIB, store=".")
-    append_junk(lab.master, 10)
+    append_junk(lab.master, 6)
+    append_junk(lab.master, 4, "stays")  # so that even the scavenged store needs more than that room
     assert lab.master.request("DELETE", path("junk")).status == 204
     assert lab.master.request("POST", "/admin/scavenge", headers=ADMIN).status == 200
 
