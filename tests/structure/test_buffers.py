@@ -83,6 +83,8 @@ TOLD_OTHERWISE = {
     ("store/process/writer/submit.c", "forward_batch", "reply"): "exchange()",
     ("store/process/writer/submit.c", "ask_for_status", "request"): "exchange()",
     ("store/process/writer/submit.c", "ask_for_status", "reply"): "exchange()",
+    ("store/process/writer/writer.c", "new_job", "keys"): "content_keys_find()",
+    ("store/process/writer/writer.c", "writer_write", "keys"): "content_keys_find()",
     ("store/bdb/segments/block_writer.c", "read_tail", "value"): "tbl_cursor_seek_into()",
     ("store/bdb/segments/read_ahead.c", "unpack_unclaimed", "packed"): "segment_file_read()",
     ("store/bdb/segments/read_ahead.c", "unpack_unclaimed", "records"): "block_unpack()",
