@@ -9,6 +9,7 @@
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/segments/open_segment.h"
 #include "store/bdb/tables/segments.h"
+#include "store/maintenance/pace.h"
 #include "store/maintenance/reclaim.h"
 #include "store/maintenance/rewrite.h"
 #include "store/maintenance/stray_segments.h"
@@ -32,7 +33,7 @@
  * What one transaction deletes of the open segment, while appends wait.  A row
  * itself takes as long as so many of its bytes.
  */
-#define DELETED_AT_ONCE_BYTES ((uint64_t)2 << 20)
+#define DELETED_AT_ONCE_BYTES ((uint64_t)384 << 10)
 #define BYTES_PER_ROW         2048
 
 struct open_segment {
@@ -153,14 +154,12 @@ update_reserve(struct env *env, bool has_new_segment)
 static enum err
 delete_closed_rows(struct txn *tx, void *has_more)
 {
-	struct counters counters;
 	struct open_row row;
 	uint64_t end, bytes;
 	enum err e;
 
 	*(bool *)has_more = false;
-	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK ||
-	    (e = tbl_segments_end(tx, &end)) != ERR_OK)
+	if ((e = tbl_segments_end(tx, &end)) != ERR_OK)
 		return e;
 	for (bytes = 0; bytes < DELETED_AT_ONCE_BYTES;
 	     bytes += row.bytes + BYTES_PER_ROW) {
@@ -179,12 +178,12 @@ delete_closed_rows(struct txn *tx, void *has_more)
 static enum err
 finish_closing(struct env *env)
 {
+	struct pace pace = {.env = env, .is_local = true};
 	bool has_more = true;
 	enum err e = ERR_OK;
 
 	while (e == ERR_OK && has_more)
-		e = txn_run_once(
-		    env, TXN_WRITE_LOCAL, delete_closed_rows, &has_more);
+		e = pace_write(&pace, delete_closed_rows, &has_more);
 	block_reader_invalidate(env);
 	return e;
 }
