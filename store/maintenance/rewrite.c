@@ -15,7 +15,7 @@
 #include "store/maintenance/rewrite.h"
 
 /* In one transaction, for which appends wait. */
-#define REMOVALS_AT_ONCE 2048
+#define REMOVALS_AT_ONCE 512
 
 /* Blocks in one transaction, whose end takes a mutex that the writer needs. */
 #define READ_AT_ONCE       64
