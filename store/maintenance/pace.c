@@ -12,12 +12,13 @@
 #define LOCAL_PAUSE_PERCENT 100
 
 #define MAX_PAUSE_MS 500
+#define TURN_US      5000
 
 struct paced_write {
+	struct pace *pace;
 	txn_body_f *body;
 	void *arg;
 	struct counters counters;
-	int64_t locked_us;
 };
 
 static enum err
@@ -26,14 +27,14 @@ lock_and_write(struct txn *tx, void *arg)
 	struct paced_write *w = arg;
 	enum err e = tbl_counters_get_for_update(tx, &w->counters);
 
-	w->locked_us = clock_mono_us();
+	w->pace->locked_us = clock_mono_us();
 	return e == ERR_OK ? w->body(tx, w->arg) : e;
 }
 
 enum err
 pace_write(struct pace *p, txn_body_f *body, void *arg)
 {
-	struct paced_write w = {.body = body, .arg = arg};
+	struct paced_write w = {.pace = p, .body = body, .arg = arg};
 	const int percent = p->is_local ? LOCAL_PAUSE_PERCENT : PAUSE_PERCENT;
 	const int64_t asked_us = clock_mono_us();
 	int64_t us;
@@ -48,8 +49,14 @@ pace_write(struct pace *p, txn_body_f *body, void *arg)
 		return e;
 	p->position = w.counters.position;
 	/* Appends also had the writer while this write waited for it. */
-	us = (clock_mono_us() - w.locked_us) * percent / 100 -
-	     (w.locked_us - asked_us);
+	us = (clock_mono_us() - p->locked_us) * percent / 100 -
+	     (p->locked_us - asked_us);
 	clock_sleep_ms(MIN(MAX(us, 0) / 1000 + 1, MAX_PAUSE_MS));
 	return ERR_OK;
+}
+
+bool
+pace_turn_is_over(const struct pace *p)
+{
+	return clock_mono_us() - p->locked_us >= TURN_US;
 }

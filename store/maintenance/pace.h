@@ -17,6 +17,7 @@ struct pace {
 	bool is_local; /* see TXN_WRITE_LOCAL; the caller checks for disk space
 			*/
 	uint64_t position; /* the next one, at the last write; 0 at first */
+	int64_t locked_us; /* when that write got the lock */
 };
 
 /*
@@ -24,5 +25,11 @@ struct pace {
  * ERR_DISK_FULL, and the errors of txn_run_once().
  */
 enum err pace_write(struct pace *, txn_body_f *, void *arg);
+
+/*
+ * For a body that can stop after any row: whether it has had the lock for a
+ * few milliseconds, which is as long as appends should wait for it.
+ */
+bool pace_turn_is_over(const struct pace *);
 
 #endif

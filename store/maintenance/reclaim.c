@@ -30,10 +30,10 @@
 #define ENOUGH_REMOVALS 500000
 
 /*
- * What one transaction deletes of the open segment, while appends wait.  A row
- * itself takes as long as so many of its bytes.
+ * The most that one transaction deletes of the open segment.  A row itself
+ * counts as so many of its bytes.
  */
-#define DELETED_AT_ONCE_BYTES ((uint64_t)384 << 10)
+#define DELETED_AT_ONCE_BYTES ((uint64_t)2 << 20)
 #define BYTES_PER_ROW         2048
 
 struct open_segment {
@@ -150,26 +150,32 @@ update_reserve(struct env *env, bool has_new_segment)
 	return e;
 }
 
+struct closing {
+	struct pace pace;
+	bool has_more;
+};
+
 /* A txn_body_f: delete some rows that a closed segment has taken over. */
 static enum err
-delete_closed_rows(struct txn *tx, void *has_more)
+delete_closed_rows(struct txn *tx, void *arg)
 {
+	struct closing *c = arg;
 	struct open_row row;
-	uint64_t end, bytes;
+	uint64_t end, bytes = 0;
 	enum err e;
 
-	*(bool *)has_more = false;
+	c->has_more = false;
 	if ((e = tbl_segments_end(tx, &end)) != ERR_OK)
 		return e;
-	for (bytes = 0; bytes < DELETED_AT_ONCE_BYTES;
-	     bytes += row.bytes + BYTES_PER_ROW) {
+	do {
 		e = tbl_open_segment_find(tx, 0, &row, NULL);
 		if (e != ERR_OK || row.last >= end)
 			return e == ERR_NO_EVENT ? ERR_OK : e;
 		if ((e = tbl_open_segment_delete(tx, row.last)) != ERR_OK)
 			return e;
-	}
-	*(bool *)has_more = true;
+		bytes += row.bytes + BYTES_PER_ROW;
+	} while (bytes < DELETED_AT_ONCE_BYTES && !pace_turn_is_over(&c->pace));
+	c->has_more = true;
 	return ERR_OK;
 }
 
@@ -178,12 +184,12 @@ delete_closed_rows(struct txn *tx, void *has_more)
 static enum err
 finish_closing(struct env *env)
 {
-	struct pace pace = {.env = env, .is_local = true};
-	bool has_more = true;
-	enum err e = ERR_OK;
+	struct closing c = {.pace = {.env = env, .is_local = true}};
+	enum err e;
 
-	while (e == ERR_OK && has_more)
-		e = pace_write(&pace, delete_closed_rows, &has_more);
+	do
+		e = pace_write(&c.pace, delete_closed_rows, &c);
+	while (e == ERR_OK && c.has_more);
 	block_reader_invalidate(env);
 	return e;
 }

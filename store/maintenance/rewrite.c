@@ -14,8 +14,8 @@
 #include "store/maintenance/pace.h"
 #include "store/maintenance/rewrite.h"
 
-/* In one transaction, for which appends wait. */
-#define REMOVALS_AT_ONCE 512
+/* At most, in one transaction, for which appends wait. */
+#define REMOVALS_AT_ONCE 2048
 
 /* Blocks in one transaction, whose end takes a mutex that the writer needs. */
 #define READ_AT_ONCE       64
@@ -308,9 +308,11 @@ rewrite_segment(struct env *env, struct rewrite *w)
 }
 
 struct deletion {
+	struct pace pace;
 	uint64_t truncations;
 	const struct removal *removals;
-	size_t n;
+	size_t n;     /* that are left */
+	size_t ndone; /* by the latest transaction */
 	struct buf replacement;
 };
 
@@ -325,8 +327,9 @@ delete_removals(struct txn *tx, void *arg)
 
 	if (d->truncations != block_writer_truncations(tx->env))
 		return ERR_BUSY;
-	for (applied = d->removals; e == ERR_OK && applied < d->removals + d->n;
-	     applied++) {
+	d->ndone = 0;
+	do {
+		applied = &d->removals[d->ndone++];
 		now.position = applied->position;
 		if (applied->bytes > 0 &&
 		    (e = tbl_segments_next_removal(
@@ -338,25 +341,24 @@ delete_removals(struct txn *tx, void *arg)
 		    describe_removal(now.position, buf_slice(&d->replacement));
 		if (memcmp(&now, applied, sizeof(now)) == 0)
 			e = tbl_segments_delete_removal(tx, now.position);
-	}
+	} while (e == ERR_OK && d->ndone < MIN(d->n, REMOVALS_AT_ONCE) &&
+		 !pace_turn_is_over(&d->pace));
 	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
 }
 
 enum err
 rewrite_delete_removals(struct env *env, struct rewrite *w)
 {
-	struct deletion d = {.truncations = w->truncations,
-	    .removals = (const void *)w->applied.p};
-	struct pace pace = {.env = env, .is_local = true};
-	size_t left = w->applied.n / sizeof(*d.removals);
+	struct deletion d = {.pace = {.env = env, .is_local = true},
+	    .truncations = w->truncations,
+	    .removals = (const void *)w->applied.p,
+	    .n = w->applied.n / sizeof(struct removal)};
 	enum err e = ERR_OK;
 
-	for (; e == ERR_OK && left > 0; left -= d.n, d.removals += d.n) {
-		d.n = MIN(left, REMOVALS_AT_ONCE);
+	for (; e == ERR_OK && d.n > 0; d.n -= d.ndone, d.removals += d.ndone)
 		e = disk_space_await_deleting(env)
-			? pace_write(&pace, delete_removals, &d)
+			? pace_write(&d.pace, delete_removals, &d)
 			: ERR_DISK_FULL;
-	}
 	buf_fini(&d.replacement);
 	return e;
 }

@@ -12,7 +12,7 @@
 #include "store/maintenance/scavenge_plan.h"
 
 /* Events and ids.  More than a commit group has, with which it takes turns. */
-#define BATCH_MAX_ROWS 384
+#define BATCH_MAX_ROWS 512
 
 /* Of one stream: some of its victims, and then at most so many ids. */
 struct batch_part {
