@@ -64,6 +64,17 @@ step_size(uint64_t at, uint64_t end)
 	return end - at < STEP_BYTES ? (size_t)(end - at) : STEP_BYTES;
 }
 
+int
+files_write_behind(int fd)
+{
+	const unsigned int flags =
+	    SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE;
+
+	if (!files_are_flushed() || sync_file_range(fd, 0, 0, flags) == 0)
+		return 0;
+	return errno == EIO || errno == ENOSPC || errno == EDQUOT ? errno : 0;
+}
+
 /* If to is -1, the bytes are only read. */
 static int
 move_bytes(int from, int to, struct files_part *part)
@@ -79,7 +90,8 @@ move_bytes(int from, int to, struct files_part *part)
 		r = read_all(from, bytes, n, (off_t)at);
 		if (r == 0 && to >= 0) {
 			part->fault = part->to;
-			r = write_all(to, bytes, n, (off_t)at);
+			if ((r = write_all(to, bytes, n, (off_t)at)) == 0)
+				r = files_write_behind(to);
 		}
 		at += n;
 		if (r == 0 && part->step != NULL &&

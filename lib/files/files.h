@@ -20,6 +20,13 @@
 void files_stop_flushing(void);
 bool files_are_flushed(void);
 
+/*
+ * Give the disk what was written to a file, once it has taken the part before.
+ * Otherwise a long file reaches it all at once, and the log's flushes queue
+ * behind that.  An error is final: the kernel will not report it to fsync().
+ */
+int files_write_behind(int fd);
+
 /* Told of each stretch of bytes that is done.  False: stop, with ECANCELED. */
 typedef bool files_step_f(void *arg, const void *bytes, size_t n);
 

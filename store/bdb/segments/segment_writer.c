@@ -95,14 +95,10 @@ create_draft(struct segment_writer *w)
 static int
 write_behind(struct segment_writer *w)
 {
-	const unsigned int flags =
-	    SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE;
 	DB_ENV *env = w->db->get_env(w->db);
 	int written, r = env->memp_trickle(env, 100, &written);
 
-	if (r != 0 || sync_file_range(w->fd, 0, 0, flags) == 0)
-		return r;
-	return errno == EIO || errno == ENOSPC || errno == EDQUOT ? errno : 0;
+	return r != 0 ? r : files_write_behind(w->fd);
 }
 
 /* Store the record that ends at the offset. */

@@ -212,13 +212,15 @@ write_piece(struct hot_copy *c, const struct hot_copy_piece *p)
 	struct work *w = c->arg;
 	struct slice fresh;
 	enum err e;
+	int r;
 
 	if (p->at == 0 && (e = open_file(w, p->file)) != ERR_OK)
 		return e;
 	assert(w->file.n >= p->at);
 	fresh = slice_from(p->bytes, MIN(w->file.n - p->at, p->bytes.n));
-	if ((e = end_file(w, w->path, files_add(&w->file, fresh.p, fresh.n))) !=
-	    ERR_OK)
+	if ((r = files_add(&w->file, fresh.p, fresh.n)) == 0)
+		r = files_write_behind(w->file.fd);
+	if ((e = end_file(w, w->path, r)) != ERR_OK)
 		return e;
 	sum_up(w, p->bytes.p, p->bytes.n);
 	w->b->bytes += fresh.n;
