@@ -3,7 +3,9 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
@@ -187,6 +189,34 @@ reclaiming_everything_leaves_no_removal(void **state)
 	model_reclaim(*state, RECLAIM_EVERYTHING, TINY);
 	expect_no_garbage(*state, &m);
 	assert_int_equal(model_reclaim(*state, RECLAIM_EVERYTHING, TINY), 0);
+}
+
+static atomic_bool is_clock_racing;
+static _Thread_local time_t gained_s;
+
+/* In place of the C library's.  While it races, each look is a second later. */
+int
+clock_gettime(clockid_t clock, struct timespec *t)
+{
+	const int r = (int)syscall(SYS_clock_gettime, clock, t);
+
+	if (is_clock_racing && clock == CLOCK_MONOTONIC)
+		t->tv_sec += ++gained_s;
+	return r;
+}
+
+static void
+turns_that_end_after_one_row_leave_nothing_behind(void **state)
+{
+	static struct model m;
+
+	close_segments(*state, &m, 2);
+	append(*state, &m, 30);
+	model_commit_change(*state, &m, 5, 25, MODEL_REMOVED);
+	is_clock_racing = true;
+	model_reclaim(*state, RECLAIM_EVERYTHING, ROOMY);
+	is_clock_racing = false;
+	expect_no_garbage(*state, &m);
 }
 
 static void
@@ -557,6 +587,7 @@ main(void)
 	    FIXTURE_TEST(a_nearly_empty_open_segment_is_not_closed_early),
 	    FIXTURE_TEST(no_file_is_deleted_while_a_move_writes_a_segment),
 	    FIXTURE_TEST(reclaiming_everything_leaves_no_removal),
+	    FIXTURE_TEST(turns_that_end_after_one_row_leave_nothing_behind),
 	    FIXTURE_TEST(a_segment_may_lose_all_its_events),
 	    FIXTURE_TEST(eight_small_neighbours_become_one_segment),
 	    FIXTURE_TEST(each_position_has_a_segment_at_every_step_of_a_merge),
