@@ -111,7 +111,7 @@ lift_limit(struct fixture *f)
 static void
 events_that_are_shown_again_meanwhile_stay(void **state)
 {
-	fixture_fill(*state, "s", 2 * BATCH_MAX_ROWS, 10);
+	fixture_fill(*state, "s", 2048, 10);
 	fixture_describe(*state, "s", "{\"$maxCount\":1}");
 	scavenge_despite(*state, lift_limit);
 	assert_int_equal(strlen(shown(*state, "s")), 2000);
