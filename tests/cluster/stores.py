@@ -34,8 +34,10 @@ def append_each(node, stream, count):
 
 
 def append_mib(node, stream, count):
+    """So many events of a MiB; the position of the last."""
     for _ in range(count):
-        write(node, stream, [event(noise(MIB))])
+        answer = write(node, stream, [event(noise(MIB))])
+    return int(answer.headers["es-position"])
 
 
 def await_events(node, stream, ids):

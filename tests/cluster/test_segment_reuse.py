@@ -55,13 +55,18 @@ def await_closed(node: ClusterNode, position: int) -> None:
 
 
 def leave_behind(lab: Lab) -> ClusterNode:
-    """A stopped follower that the Raft log of neither other node can bring up to date."""
+    """A stopped follower that the Raft log of neither other node can bring up to date.
+
+    The others have closed all their events into segments.  It may close more once it is started.
+    """
     node, *others = *lab.followers, lab.master
     node.stop()
     logs = [file for other in others for file in other.store.glob("raft/*.log")]
-    append_mib(lab.master, "large", 4 * LOG_KEEP_MB)
+    last = append_mib(lab.master, "large", 4 * LOG_KEEP_MB)
     wait_until(lambda: not any(file.exists() for file in logs), START_SECONDS,
                "the others trim their logs")
+    for other in others:
+        await_closed(other, last)
     return node
 
 
@@ -246,14 +251,14 @@ def test_a_store_is_set_aside_if_an_older_master_does_not_list_its_lost_segments
     node = leave_behind(lab)
     own = {file.name for file in segments(node)}
     for other in set(lab.nodes) - {node}:
-        await_closed(other, FILLED_BYTES // 1000)
         for file in segments(other):
             if int(file.name.split("-")[2], 16) > 200:
                 file.unlink()
     node.use(BUILD)
     node.launch()
     await_log(node, "store was set aside")
-    assert {file.name for file in node.store.glob("set-aside/*/segment-*")} == own
+    assert last_copy(node).fetched == 0, "the master listed a segment after the lost ones"
+    assert {file.name for file in node.store.glob("set-aside/*/segment-*")} >= own
 
 
 def test_events_that_the_node_cannot_read_count_as_missing(lab: Lab, tmp_path: pathlib.Path) -> None:
