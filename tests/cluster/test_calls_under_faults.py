@@ -1,6 +1,8 @@
 """gRPC clients whose master steps down or dies, and nodes with strict_leader."""
 
+import contextlib
 import json
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 import grpc
@@ -10,9 +12,12 @@ from batches import Batch, error_of, part
 from calls import event, events_of, pb, read_request
 from events import fill
 from group_calls import GroupClient
-from lab import CALM
+from lab import CALM, Lab
+from links import Links
+from members import await_log
 from node import START_SECONDS, wait_until
-from test_calls import LEADER, TIMES, connected, leader_named_by
+from test_calls import LEADER, TIMES, commits_of, connected, leader_named_by
+from test_pipelining import await_in_log
 from user_calls import SIGNED_IN
 
 
@@ -153,6 +158,25 @@ def test_a_batch_keeps_its_order_when_the_master_steps_down(lab, at):
         numbers += [each.appended.number for each in batch.end()]
         assert numbers == list(range(sent))
         assert events_of(client.read("ordered")) == [b"%d" % i for i in range(sent)]
+
+
+def test_all_appends_that_wait_for_a_commit_share_the_next(make_lab: Callable[..., Lab]) -> None:
+    lab, waiting = make_lab(heartbeat_ms=2000), 200  # the lease outlasts the cut
+    lab.start()
+    master = lab.master
+    await_log(master, "recorded the members' releases: 0.6, 0.6, 0.6")  # or the cut could hold up that write
+    before = commits_of(master)
+    with connected(master) as client, Batch(client) as batch, \
+            contextlib.closing(Links(lab.networks.machines)) as links:
+        with links.cut([(master.machine, node.machine) for node in lab.followers]):
+            batch.send(part("s", event(b"too large to be pipelined" * 80_000, json=False)))
+            await_in_log(master, "too large")
+            for _ in range(waiting):
+                batch.send(part("s", event()))
+            wait_until(lambda: b"\nrill_queued_appends %d\n" % waiting in master.request("GET", "/metrics").body,
+                       START_SECONDS, "they wait for the writer")
+        assert [each.appended.number for each in batch.end()] == list(range(1 + waiting))
+    assert commits_of(master) - before == 2
 
 
 @pytest.mark.parametrize("left", ["master", "replica"])

@@ -142,11 +142,14 @@ continue_pipeline(void *arg, unsigned int commit_ms)
  * How many events the next commit group takes: half of those that the writer
  * has.  Clients send more only when they are answered.  So if one group had
  * nearly all, they would be idle while it is written, and the writer
- * afterwards.
+ * afterwards.  In a cluster it takes all: each commit waits for a majority,
+ * and a replica sends nothing more until its whole batch is answered.
  */
 static size_t
 share_of_load(const struct writer *w)
 {
+	if (role_has_peers(store_role(w->store)))
+		return SIZE_MAX;
 	return MAX(MIN_SHARE_EVENTS, (w->queued + w->under_way) / 2);
 }
 
