@@ -41,7 +41,7 @@ from step import ROUND, Step, begin_round  # noqa: E402
 MASKS = [
     (".", rb"(?<=^[Dd]ate: ).*"),  # the clock of lighttpd or the gateway
     # Measurements of the processes, and the lengths that depend on them.
-    ("GET /(stats|metrics|gateway/metrics)", rb"(?<=[ >])[\d.]+(?=,?$|<)|\d+%"),
+    ("GET /(stats|metrics|gateway/metrics)", rb"(?<=[ >])[\d.]+(e[+-]\d+)?(?=,?$|<)|\d+%"),
     ("GET /metrics", rb'(?<=pid=")\d+'),
     ("GET /stats|Monitoring/Stats", rb"\d\d:\d\d:\d\d\.\d{7}"),  # measureTime
     ("Monitoring/Stats", rb"^\0.{4}|\n.(?=\n)|\x12.[\d.]+"),
@@ -54,6 +54,10 @@ MASKS = [
     # Protobuf leaves out a zero.
     ("projector GET /projection", rb'(?:(?<=^Content-Length: )|(?<="coreProcessingTime": ))\d+'),
     ("projector Projections/Statistics", rb"^\0.{4}\n[\x80-\xff]*.(\x08[\x80-\xff]*.)?"),
+    # pin.c skips a sweep by making it fail, which is a problem once it has happened twice in a row.
+    ("GET /metrics", rb'^rill_problem_\w+\{kind="job_failing",background_job="group-sweep"\}.*'),
+    # A replica purges after its master's scavenge, at its own pace.
+    ("replica GET /metrics", rb'^rill_job_\w+\{kind="purge"\}.*'),
     # When each member of a cluster was last heard of, and how far it was then.
     ("(replica|no-master) GET /gossip",
      rb"Content-Length.*|(CommitPosition|Checkpoint)(\": |>)\d+"),
