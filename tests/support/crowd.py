@@ -8,7 +8,7 @@ import time
 class Waiter:
     """A GET on a connection of its own, after one that is answered.
 
-    A front server that has heard of a client before notices when it goes.
+    lighttpd notices that a client has gone only if its connection was once idle.
     """
 
     def __init__(self, node, path, headers):
@@ -43,6 +43,9 @@ class Crowd:
 
     def __init__(self, node, paths, headers):
         self.waiters = [Waiter(node, path, headers) for path in paths]
+        # lighttpd reads on right after an answer.  When it has answered another
+        # connection, it has found the last waiter's idle too.
+        node.request("GET", "/ping")
         self.selector = selectors.DefaultSelector()
         self.asking = 0
         for waiter in self.waiters:
