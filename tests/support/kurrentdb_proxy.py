@@ -111,6 +111,7 @@ class Proxy(grpc.GenericRpcHandler):
         self.positions = self.disguise.positions
         self.violations: list[str] = []
         self.calls = collections.Counter()  # by "Streams/Read" and the like
+        self.closed_batches = 0  # BatchAppend calls whose clients have sent all
         self.delay = 0.0  # seconds before each call, and each append of a batch
         self.timeout_every = 0
         self.is_flowing = threading.Event()  # while it is clear, no call or append begins
@@ -386,6 +387,7 @@ class Proxy(grpc.GenericRpcHandler):
             except grpc.RpcError:
                 pass  # the client has gone
             is_closed.set()
+            self.closed_batches += 1
 
         def admit(key: bytes, parts: list) -> list:
             self.linger()

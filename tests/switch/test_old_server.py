@@ -76,15 +76,16 @@ def test_a_rollback_leaves_lost_positions_invalid(old, name):
     assert "InvalidPosition" in failure(old.client.read, start=lost).details()
 
 
-def test_a_half_closed_batch_loses_answers_but_writes(old, name):
+def test_a_half_closed_batch_loses_answers_but_writes(old, name, monkeypatch):
     with Batch(old.client) as batch:
         assert batch.append(name, event()).HasField("appended")
-        old.stall()
+        closed = old.proxy.closed_batches
+        # The next answer waits on its way out, so the others are outstanding at the close.
+        monkeypatch.setattr(old.proxy, "show_appended", lambda _: wait_until(
+            lambda: old.proxy.closed_batches > closed, SECONDS, "the batch is half-closed"))
         for _ in range(20):
             batch.send(part(name, event()))
-        batch.sent.put(None)
-        old.resume()
-        assert len(batch.end()) < 20
+        assert len(batch.end()) <= 1
     assert len(events_of(old.client.read(name))) == 21
 
 
