@@ -18,6 +18,7 @@ from node import SOURCE, Node, wait_until
 from skips import machine_cannot
 
 SECONDS = 60
+INSTALL_SECONDS = 300  # as in test_installing.py: pip and npm compute all the while, beside other tests
 LANGUAGES = [(".venv/bin/python3", "python", "py"), ("node", "javascript", "mjs")]
 TOUR = """\
 opened with 100
@@ -33,8 +34,8 @@ wallet-credited 5
 """
 
 
-def run(command, folder, **options):
-    return subprocess.run(command, cwd=folder, text=True, stdout=subprocess.PIPE, timeout=SECONDS,
+def run(command, folder, seconds=SECONDS, **options):
+    return subprocess.run(command, cwd=folder, text=True, stdout=subprocess.PIPE, timeout=seconds,
                           check=True, **options).stdout
 
 
@@ -52,7 +53,7 @@ def project(node: Node, program: Callable[[str], str], tmp_path_factory: pytest.
     if not importlib.util.find_spec("ensurepip"):
         machine_cannot("make a virtual environment without python3-venv")
     reader = Shop(node, tmp_path_factory.mktemp("home"))
-    reader.type("mkdir")
+    reader.type("mkdir", INSTALL_SECONDS)
     return reader
 
 
@@ -80,8 +81,8 @@ class Shop:
                             "PATH": f"{pathlib.Path(sys.executable).parent}:{os.environ['PATH']}"}
         self.workers, self.purchases = {}, 0
 
-    def type(self, part):
-        return run(["bash", "-ec", self.block(part)], SOURCE, env=self.environment)
+    def type(self, part, seconds=SECONDS):
+        return run(["bash", "-ec", self.block(part)], SOURCE, seconds, env=self.environment)
 
     def start(self, runner, name):
         (self.folder / name).write_text(self.block(f" {name}\nimport"))
