@@ -168,6 +168,8 @@ read_member(struct record *r, struct slice name, struct json_value v)
 		r->is_notice = true;
 	else if (slice_is(name, "events"))
 		read_erased(r, v);
+	else if (slice_is(name, "fields"))
+		r->fields = record_text(r, v);
 	else if (slice_is(name, "lastNumber"))
 		r->is_gone = json_int(v.text, &r->last_number);
 }

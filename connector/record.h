@@ -31,6 +31,7 @@ struct record {
 	bool is_deleted; /* this subject is a stream */
 	bool is_gone;    /* or scavenged events, of which it has only numbers */
 	int64_t last_number; /* of those */
+	struct slice fields; /* of field_erasure.h, if only those were erased */
 	struct freshness freshness;
 	struct record_memory *memory;
 };

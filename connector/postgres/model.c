@@ -13,7 +13,8 @@ choose_notices(const struct model *m)
 {
 	const json_t *types = json_object_get(m->mapping, "types");
 	const bool wants_erased =
-	    m->table != NULL || json_object_get(types, SQL_ON_ERASED) != NULL;
+	    m->table != NULL || json_object_get(types, SQL_ON_ERASED) != NULL ||
+	    json_object_get(types, SQL_ON_FIELDS) != NULL;
 
 	if (json_object_get(types, SQL_ON_DELETED) != NULL)
 		return wants_erased ? "deleted,erased" : "deleted";

@@ -137,6 +137,14 @@ add_calls(struct batch *b, const json_t *indexes, struct record *r)
 	return e;
 }
 
+const char *
+statements_section_of(const struct record *subject)
+{
+	if (subject->is_deleted)
+		return SQL_ON_DELETED;
+	return subject->fields.n > 0 ? SQL_ON_FIELDS : SQL_ON_ERASED;
+}
+
 static enum err
 add_record(struct batch *b, struct record *r)
 {
@@ -152,9 +160,8 @@ add_record(struct batch *b, struct record *r)
 	}
 	for (i = 0; e == ERR_OK && i < r->nsubjects; i++)
 		e = add_calls(b,
-		    json_object_get(types, r->subjects[i].is_deleted
-					       ? SQL_ON_DELETED
-					       : SQL_ON_ERASED),
+		    json_object_get(
+			types, statements_section_of(&r->subjects[i])),
 		    &r->subjects[i]);
 	return e;
 }

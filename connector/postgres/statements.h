@@ -43,4 +43,7 @@ struct statements_log {
 size_t statements_write(
     struct statements *, struct record *, size_t n, struct statements_log *);
 
+/* The type whose sections run for the subject of a notice. */
+const char *statements_section_of(const struct record *subject);
+
 #endif

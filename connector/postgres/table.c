@@ -1,10 +1,13 @@
 #include "config.h"
 
 #include <endian.h>
+#include <nettle/base16.h>
 #include <stdlib.h>
 
 #include "connector/postgres/table.h"
 #include "lib/alloc.h"
+#include "lib/json/object.h"
+#include "store/events/field_erasure.h"
 #include "store/write/erasure.h"
 
 #define COLUMNS                                                         \
@@ -221,28 +224,119 @@ copy_events(struct table_copy *c, struct record *records, size_t n)
 	return i;
 }
 
-/* The table has no index for events that were scavenged first. */
-static bool
-blank_rows(const struct table_copy *c, struct record *erased)
+/*
+ * Run a statement that ends with WHERE on the rows of a subject, and return as
+ * database_query().  The table has no index for events that were scavenged
+ * first.  It frees the head.
+ */
+static json_t *
+query_rows(const struct table_copy *c, struct record *erased, char *head)
 {
-	char *where =
-		 erased->is_gone
-		     ? xasprintf("stream = $1 AND number BETWEEN %lld AND %lld",
-			   (long long)erased->event.number,
-			   (long long)erased->last_number)
-		     : xasprintf("position = %lld",
-			   (long long)record_position(erased)),
-	     *sql = xasprintf(
-		 "UPDATE %s SET data = NULL, metadata = '" ERASURE_METADATA
-		 "', raw_data = NULL, raw_metadata = NULL WHERE %s",
-		 c->name, where);
-	const bool is_ok = database_drop_rows(database_query(c->db, sql,
+	char *sql =
+	    erased->is_gone
+		? xasprintf("%s stream = $1 AND number BETWEEN %lld AND %lld",
+		      head, (long long)erased->event.number,
+		      (long long)erased->last_number)
+		: xasprintf("%s position = %lld", head,
+		      (long long)record_position(erased));
+	json_t *rows = database_query(c->db, sql,
 	    VALUES(erased->is_gone ? database_text(erased, erased->stream).p
-				   : NULL)));
+				   : NULL));
 
-	free(where);
+	free(head);
+	free(sql);
+	return rows;
+}
+
+static struct slice
+decode_column(struct record *r, const json_t *row, const char *column)
+{
+	const struct slice hex = slice_str(object_text(row, column));
+	uint8_t *bytes = record_allocate(r, hex.n / 2 + 1);
+	struct base16_decode_ctx decoder;
+	size_t n = 0;
+
+	base16_decode_init(&decoder);
+	base16_decode_update(&decoder, &n, bytes, hex.n, hex.p);
+	return slice(bytes, n);
+}
+
+static const char *
+encode_part(struct record *r, struct slice part)
+{
+	char *hex = record_allocate(r, 2 * part.n + 1);
+
+	base16_encode_update(hex, part.n, (const uint8_t *)part.p);
+	hex[2 * part.n] = '\0';
+	return hex;
+}
+
+/* Either part is in one of two columns, and travels in hexadecimal. */
+#define GET_PART(name)                                   \
+	"encode(coalesce(raw_" name ", convert_to(" name \
+	"::text, 'UTF8')), 'hex') AS " name
+#define SET_PART(name, hex)                                                    \
+	name " = CASE WHEN " name " IS NOT NULL THEN convert_from(decode(" hex \
+	     ", 'hex'), 'UTF8')::jsonb END, "                                  \
+	     "raw_" name " = CASE WHEN raw_" name                              \
+	     " IS NOT NULL THEN decode(" hex ", 'hex') END"
+
+static bool
+erase_in_row(const struct table_copy *c, struct slice fields, const json_t *row)
+{
+	struct record r = {.event.type = slice_str(object_text(row, "type"))};
+	char *sql =
+	    xasprintf("UPDATE %s SET " SET_PART("data", "$2") ", " SET_PART(
+			  "metadata", "$3") " WHERE position = $1",
+		c->name);
+	struct field_erasure x = {0};
+	enum err e;
+	bool is_ok = true;
+
+	r.event.data = decode_column(&r, row, "data");
+	r.event.metadata = decode_column(&r, row, "metadata");
+	if ((e = field_erasure_apply(&x, fields, &r.event)) != ERR_OK)
+		is_ok = connector_refuse(c->db->run->why,
+		    "Its fields cannot be erased: %s.", err_text(e));
+	else if (x.has_changed)
+		is_ok = database_drop_rows(database_query(c->db, sql,
+		    VALUES(object_text(row, "position"),
+			encode_part(&r, r.event.data),
+			encode_part(&r, r.event.metadata))));
+	field_erasure_fini(&x);
+	record_fini(&r);
 	free(sql);
 	return is_ok;
+}
+
+static bool
+erase_fields(const struct table_copy *c, struct record *erased)
+{
+	json_t *rows = query_rows(c, erased,
+	    xasprintf("SELECT position, type, " GET_PART("data") ", " GET_PART(
+			  "metadata") " FROM %s WHERE",
+		c->name));
+	bool is_ok = rows != NULL;
+	size_t i;
+
+	for (i = 0; is_ok && i < json_array_size(rows); i++)
+		is_ok =
+		    erase_in_row(c, erased->fields, json_array_get(rows, i));
+	json_decref(rows);
+	return is_ok;
+}
+
+/* A transformation may have put the fields anywhere, so then all goes. */
+static bool
+erase_rows(const struct table_copy *c, struct record *erased)
+{
+	if (erased->fields.n > 0 &&
+	    !setting_is(c->db->run->settings, "transformer:enabled", "true"))
+		return erase_fields(c, erased);
+	return database_drop_rows(query_rows(c, erased,
+	    xasprintf("UPDATE %s SET data = NULL, metadata = '" ERASURE_METADATA
+		      "', raw_data = NULL, raw_metadata = NULL WHERE",
+		c->name)));
 }
 
 static bool
@@ -251,7 +345,7 @@ apply_erasure(const struct table_copy *c, const struct record *notice)
 	size_t i;
 
 	for (i = 0; i < notice->nsubjects; i++)
-		if (!blank_rows(c, &notice->subjects[i]))
+		if (!erase_rows(c, &notice->subjects[i]))
 			return run_blame_event(c->db->run, notice);
 	return true;
 }

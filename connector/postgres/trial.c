@@ -68,10 +68,9 @@ show_event(
     struct trial *t, const struct record *r, json_t *outcome, bool has_failed)
 {
 	const struct record *named = r->is_notice ? r->subjects : r;
-	const struct slice type = !r->is_notice ? r->event.type
-				  : named->is_deleted
-				      ? slice_str(SQL_ON_DELETED)
-				      : slice_str(SQL_ON_ERASED);
+	const struct slice type = r->is_notice
+				      ? slice_str(statements_section_of(named))
+				      : r->event.type;
 	json_t *line = json_pack("{sI ss% sI ss% so}", "position",
 	    (json_int_t)record_position(r), "stream", named->stream.p,
 	    named->stream.n, "number", (json_int_t)named->event.number, "type",

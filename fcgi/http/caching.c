@@ -8,6 +8,8 @@
 #include "lib/array_size.h"
 #include "lib/config/conf.h"
 #include "lib/files/temporary_record.h"
+#include "lib/hash.h"
+#include "store/events/field_erasure.h"
 #include "store/read/stream.h"
 
 #define REVALIDATE "max-age=0, no-cache, must-revalidate"
@@ -126,10 +128,15 @@ caching_briefly(
 }
 
 static void
-mix_if_erased(struct etag *tag, const struct event *ev)
+mix_if_erased(struct etag *tag, struct slice stream, const struct event *ev)
 {
 	if ((ev->flags & EVENT_ERASED) != 0)
 		etag_mix(tag, -1 - (int64_t)ev->position);
+	else if (event_has_erased_fields(stream, ev))
+		etag_mix(tag,
+		    (int64_t)(hash_bytes(hash_bytes(ev->position, ev->data),
+				  ev->metadata) >>
+			      1));
 }
 
 struct etag
@@ -145,11 +152,11 @@ caching_tag(struct request *r, int64_t position, int64_t hidden)
 	}
 	for (i = 0; i < n; i++) {
 		e = page_entry(r->page, i);
-		mix_if_erased(&tag, &e->event);
+		mix_if_erased(&tag, e->stream, &e->event);
 		if (e->link == LINK_RESOLVED)
-			mix_if_erased(&tag, &e->target);
+			mix_if_erased(&tag, e->target_stream, &e->target);
 		if (e->via_stream.n > 0)
-			mix_if_erased(&tag, &e->via);
+			mix_if_erased(&tag, e->via_stream, &e->via);
 		if (e->link == LINK_NONE)
 			continue;
 		etag_mix(&tag, (int64_t)i);

@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <inttypes.h>
+
 #include "lib/buf.h"
 #include "lib/json/pointer.h"
 #include "lib/json/string.h"
@@ -50,23 +52,31 @@ report_value(struct selection *s, struct json_value v)
 			report_scalar(s, v);
 }
 
+static struct slice
+unescape_segment(char name[JSON_POINTER_MAX], struct slice segment)
+{
+	size_t i, n = 0;
+
+	for (i = 0; i < segment.n; i++)
+		if (segment.p[i] != '~')
+			name[n++] = segment.p[i];
+		else
+			name[n++] = segment.p[++i] == '0' ? '~' : '/';
+	return slice(name, n);
+}
+
 /* Of members with the same name the last one counts, as in most parsers. */
 static struct json_value
 select_member(struct json_value object, struct slice segment)
 {
 	struct json_value v, found = {.kind = JSON_KIND_NULL};
-	char wanted[JSON_POINTER_MAX];
+	char raw[JSON_POINTER_MAX];
+	const struct slice wanted = unescape_segment(raw, segment);
 	struct json_iter it;
 	struct slice name;
-	size_t i, n = 0;
 
-	for (i = 0; i < segment.n; i++)
-		if (segment.p[i] != '~')
-			wanted[n++] = segment.p[i];
-		else
-			wanted[n++] = segment.p[++i] == '0' ? '~' : '/';
 	for (json_iter_init(&it, object); json_iter_member(&it, &name, &v);)
-		if (json_says(name, slice(wanted, n)))
+		if (json_says(name, wanted))
 			found = v;
 	return found;
 }
@@ -105,4 +115,136 @@ json_pointer_each(struct json_value document, struct slice pointer,
 	select_below(&s, document, slice_from(pointer, 1));
 	buf_fini(&s.text);
 	return !s.has_failed;
+}
+
+/* rest is as for select_below(). */
+static bool
+visit_below(struct json_value v, struct slice rest, json_pointer_visit_f *each,
+    void *arg)
+{
+	const enum json_kind kind = v.kind;
+	char raw[JSON_POINTER_MAX];
+	struct slice segment, name;
+	struct json_iter it;
+	int64_t i = 0, wanted = -1;
+	bool is_found = kind == JSON_KIND_NULL, takes_all;
+
+	if (rest.p == NULL) {
+		each(arg, v);
+		return true;
+	}
+	segment = unescape_segment(raw, slice_take(&rest, '/'));
+	takes_all = kind == JSON_KIND_ARRAY && slice_is(segment, "*");
+	json_iter_init(&it, v);
+	while (kind == JSON_KIND_OBJECT && json_iter_member(&it, &name, &v))
+		if (json_says(name, segment))
+			is_found |= visit_below(v, rest, each, arg);
+	if (kind == JSON_KIND_ARRAY &&
+	    (takes_all || json_int(segment, &wanted)))
+		for (; json_iter_next(&it, &v); i++)
+			if (takes_all || i == wanted)
+				is_found |= visit_below(v, rest, each, arg);
+	return is_found || (takes_all && i == 0);
+}
+
+bool
+json_pointer_visit(struct json_value document, struct slice pointer,
+    json_pointer_visit_f *each, void *arg)
+{
+	assert(json_pointer_is_valid(pointer));
+	return visit_below(document, slice_from(pointer, 1), each, arg);
+}
+
+struct comparison {
+	json_pointer_differs_f *each;
+	void *arg;
+	struct buf pointer;
+};
+
+/* The name of an array's element is empty. */
+static bool
+next_child(struct json_iter *it, struct slice *name, struct json_value *v)
+{
+	*name = slice("", 0);
+	return it->kind == JSON_KIND_OBJECT ? json_iter_member(it, name, v)
+					    : json_iter_next(it, v);
+}
+
+static bool
+have_same_children(struct json_value a, struct json_value b)
+{
+	struct json_iter in_a, in_b;
+	struct slice name, other;
+
+	if (a.kind != b.kind ||
+	    (a.kind != JSON_KIND_OBJECT && a.kind != JSON_KIND_ARRAY))
+		return false;
+	json_iter_init(&in_a, a);
+	json_iter_init(&in_b, b);
+	while (next_child(&in_a, &name, &a))
+		if (!next_child(&in_b, &other, &b) || !slice_eq(name, other))
+			return false;
+	return !next_child(&in_b, &other, &b);
+}
+
+void
+json_pointer_add_name(struct buf *pointer, struct slice raw)
+{
+	struct buf name = {0};
+	size_t i;
+
+	buf_add_char(pointer, '/');
+	json_unescape(&name, slice(raw.p - 1, raw.n + 2));
+	for (i = 0; i < name.n; i++)
+		if (name.p[i] == '~' || name.p[i] == '/')
+			buf_add_str(pointer, name.p[i] == '~' ? "~0" : "~1");
+		else
+			buf_add_char(pointer, name.p[i]);
+	buf_fini_part(&name, pointer);
+}
+
+/* False: a difference is too deep for a pointer, so the parent must do. */
+static bool
+compare_below(struct comparison *c, struct json_value a, struct json_value b)
+{
+	const struct json_value whole = b;
+	const size_t n = c->pointer.n;
+	struct json_iter in_a, in_b;
+	struct slice name;
+	int64_t i;
+	bool is_told;
+
+	if (slice_eq(a.text, b.text) || a.kind == JSON_KIND_NULL)
+		return true;
+	if (n > JSON_POINTER_MAX || buf_failed(&c->pointer))
+		return false;
+	is_told = have_same_children(a, b);
+	json_iter_init(&in_a, a);
+	json_iter_init(&in_b, b);
+	for (i = 0; is_told && next_child(&in_a, &name, &a) &&
+		    next_child(&in_b, &name, &b);
+	     i++) {
+		if (whole.kind == JSON_KIND_OBJECT)
+			json_pointer_add_name(&c->pointer, name);
+		else
+			buf_printf(&c->pointer, "/%" PRId64, i);
+		is_told = compare_below(c, a, b);
+		if (buf_failed(&c->pointer))
+			return false;
+		c->pointer.n = n;
+	}
+	if (!is_told && n > 0)
+		c->each(c->arg, buf_slice(&c->pointer), whole);
+	return true;
+}
+
+bool
+json_pointer_compare(struct json_value document, struct json_value other,
+    json_pointer_differs_f *each, void *arg)
+{
+	struct comparison c = {.each = each, .arg = arg};
+	const bool is_whole = compare_below(&c, document, other);
+
+	buf_fini(&c.pointer);
+	return is_whole;
 }

@@ -16,6 +16,7 @@
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
+#include "store/events/field_erasure.h"
 #include "store/index/settings.h"
 #include "store/maintenance/import/first_events.h"
 #include "store/process/transaction.h"
@@ -179,7 +180,8 @@ is_faithful(const struct log_diff *d, const struct migrate_event *ev,
 	if (name_is_meta(l->stream))
 		return has_same_data || d->migration->options->closed ||
 		       !default_acl_fits(l, NULL);
-	if (name_is_system(l->stream) || (copy->flags & EVENT_ERASED) != 0)
+	if (name_is_system(l->stream) || (copy->flags & EVENT_ERASED) != 0 ||
+	    event_has_erased_fields(l->stream, copy))
 		return true;
 	if (copy->position + 1 != ev->at.commit &&
 	    (copy->position < ev->at.commit ||
@@ -220,8 +222,10 @@ compare_with_copy(struct comparison *c, const struct migrate_event *ev)
 	c->matched_end = copy.position + 1;
 	if (!is_redacted(l, &copy))
 		return ERR_OK;
-	return removals_add(d->removals,
-	    (struct removal){copy.position, l->event.flags, REMOVAL_OF_DATA});
+	return removals_add(
+	    d->removals, (struct removal){.position = copy.position,
+			     .flags = l->event.flags,
+			     .kind = REMOVAL_OF_DATA});
 }
 
 static enum err

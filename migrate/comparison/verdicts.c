@@ -16,6 +16,7 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/tables/switchover.h"
+#include "store/events/field_erasure.h"
 #include "store/events/page.h"
 #include "store/events/protobuf.h"
 #include "store/index/settings.h"
@@ -106,7 +107,8 @@ compare_content(const struct migrate_event *ev, const struct event *here)
 	if (has_data(ev, here->data) &&
 	    slice_eq(here->metadata, there->metadata))
 		return DIFFERENCE_NONE;
-	if ((here->flags & EVENT_ERASED) != 0)
+	if ((here->flags & EVENT_ERASED) != 0 ||
+	    event_has_erased_fields(ev->line.stream, here))
 		return DIFFERENCE_ERASED_HERE;
 	if ((there->flags & EVENT_ERASED) == 0 &&
 	    ((here->data.n == 0 && there->data.n > 0) ||

@@ -21,6 +21,7 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/move.h"
 #include "store/bdb/tables/streams.h"
+#include "store/events/field_erasure.h"
 #include "store/write/erasure.h"
 
 struct carriage {
@@ -61,6 +62,22 @@ add_erasure(struct carriage *c, uint64_t position)
 	    (struct removal){.position = position, .kind = REMOVAL_OF_CONTENT});
 }
 
+static enum err
+add_fields(
+    struct carriage *c, const struct event *copy, const struct event *there)
+{
+	struct buf list = {0};
+	enum err e = field_list_between(&list, copy, there);
+
+	if (e == ERR_OK && list.n > 0)
+		e = removals_add(
+		    &c->removals, (struct removal){.position = copy->position,
+				      .kind = REMOVAL_OF_CONTENT,
+				      .fields = buf_slice(&list)});
+	buf_fini(&list);
+	return e;
+}
+
 /* ERR_NO_EVENT: that number is not this event's. */
 static enum err
 find_copy(struct txn *tx, struct carriage *c, uint64_t stream_id,
@@ -83,7 +100,7 @@ erase_copy(struct txn *tx, struct carriage *c, const struct event_line *l)
 	struct stream_record r;
 	enum err e;
 
-	if (!erasure_is_allowed(&(struct erasure_item){l->stream, copy.number}))
+	if (!erasure_is_allowed(l->stream, copy.number))
 		return ERR_OK;
 	if ((e = tbl_streams_get(tx, l->stream, &r)) != ERR_OK)
 		return e == ERR_NO_STREAM ? ERR_OK : e;
@@ -94,7 +111,9 @@ erase_copy(struct txn *tx, struct carriage *c, const struct event_line *l)
 		e = find_copy(tx, c, r.id, &l->event, &copy);
 	if (e != ERR_OK || erasure_is_done(l->stream, &copy))
 		return e == ERR_NO_EVENT ? ERR_OK : e;
-	return add_erasure(c, copy.position);
+	return event_has_erased_fields(l->stream, &l->event)
+		   ? add_fields(c, &copy, &l->event)
+		   : add_erasure(c, copy.position);
 }
 
 /* A txn_body_f. */
@@ -213,7 +232,10 @@ sweep_page(struct txn *tx, void *arg)
 	for (i = 0; i < c->swept->n && next < c->record && e == ERR_OK; i++) {
 		position = MAX(ev[i].at.commit, 1) - 1;
 		e = remove_between(tx, c, next, MIN(position, c->record));
-		if (e == ERR_OK && (ev[i].line.event.flags & EVENT_ERASED) != 0)
+		if (e == ERR_OK &&
+		    ((ev[i].line.event.flags & EVENT_ERASED) != 0 ||
+			event_has_erased_fields(
+			    ev[i].line.stream, &ev[i].line.event)))
 			e = erase_copy(tx, c, &ev[i].line);
 		next = MAX(next, position + 1);
 	}
@@ -269,7 +291,8 @@ find_erased(struct carriage *c, const struct event *record)
 	enum err e = history_read_store(c->migration, find_alike, c);
 
 	c->needs_sweep = !json_parse(&data, record->data, NULL) ||
-			 json_member(data, "stream").kind != JSON_KIND_STRING;
+			 json_member(data, "stream").kind != JSON_KIND_STRING ||
+			 json_member(data, "fields").text.n > 0;
 	if (e == ERR_OK && !c->needs_sweep)
 		e = erase_in_stream(c, data);
 	return e == ERR_OK && c->needs_sweep ? sweep(c) : e;

@@ -3,9 +3,9 @@
  *
  * That happens before the record in $erasures is written, so the store never
  * says that an erasure is complete while it has the data.  A record that names
- * a stream costs a read of that stream.  The others say nothing of their
- * events, and cost a read of the source's $all, which serves for all records
- * that it has by then.
+ * a stream costs a read of that stream.  The others, and those of fields, cost
+ * a read of the source's $all, which serves for all records that it has by
+ * then.
  *
  * As after any erasure, the data stays in this store's files until its purge.
  */

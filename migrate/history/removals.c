@@ -11,6 +11,7 @@
 #include "migrate/history/removals.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/events.h"
+#include "store/events/field_erasure.h"
 #include "store/index/indexing.h"
 #include "store/process/store.h"
 #include "store/process/transaction.h"
@@ -24,6 +25,7 @@
 struct removal_batch {
 	struct removal items[PER_TRANSACTION];
 	size_t n;
+	struct page *lists; /* has the fields of the items */
 	struct removal_counts before, counts;
 	struct rows rows;
 	struct page *page; /* has the two below */
@@ -65,7 +67,9 @@ removals_add(struct removals *r, struct removal item)
 {
 	if (r->file == NULL)
 		r->file = open_unnamed(r->dir);
-	if (r->file == NULL || fwrite(&item, sizeof(item), 1, r->file) != 1)
+	if (r->file == NULL || fwrite(&item, sizeof(item), 1, r->file) != 1 ||
+	    (item.fields.n > 0 &&
+		fwrite(item.fields.p, item.fields.n, 1, r->file) != 1))
 		return report_file_error(r);
 	r->n++;
 	return ERR_OK;
@@ -100,7 +104,7 @@ redact_copy(struct removal_batch *b, unsigned int flags)
 }
 
 static enum err
-erase_copy(struct removal_batch *b)
+erase_copy(struct removal_batch *b, struct slice fields)
 {
 	struct page *pg;
 	enum err e;
@@ -109,7 +113,9 @@ erase_copy(struct removal_batch *b)
 		return ERR_OK;
 	b->counts.erased++;
 	pg = page_new();
-	e = erasure_erase_event(&b->rows, &b->target, b->event.number, pg);
+	e = erasure_erase_event(&b->rows, &b->target,
+	    &(struct erasure_item){b->target.name, b->event.number, fields},
+	    pg);
 	page_free(&pg);
 	return e;
 }
@@ -158,7 +164,7 @@ apply_removal(struct removal_batch *b, const struct removal *item)
 	else if (item->kind == REMOVAL_OF_DATA)
 		e = redact_copy(b, item->flags);
 	else
-		e = erase_copy(b);
+		e = erase_copy(b, item->fields);
 	return e == ERR_OK ? rows_save(&b->rows, &b->target) : e;
 }
 
@@ -176,6 +182,28 @@ apply_batch(struct txn *tx, void *arg)
 	return e == ERR_OK ? rows_end(&b->rows) : e;
 }
 
+/* In the file, an item's fields follow it. */
+static bool
+read_batch(struct removal_batch *b, FILE *file)
+{
+	struct removal *item = b->items;
+	void *list;
+
+	page_reset(b->lists);
+	for (b->n = 0; b->n < PER_TRANSACTION &&
+		       page_bytes(b->lists) < FIELD_LIST_MAX_BYTES &&
+		       fread(item, sizeof(*item), 1, file) == 1;
+	     b->n++, item++) {
+		if (item->fields.n == 0)
+			continue;
+		if (page_alloc(b->lists, item->fields.n, &list) != ERR_OK ||
+		    fread(list, item->fields.n, 1, file) != 1)
+			return false;
+		item->fields.p = list;
+	}
+	return b->n > 0 && !ferror(file);
+}
+
 static enum err
 apply_next_batch(struct removals *r, struct store *st, struct removal_batch *b)
 {
@@ -184,8 +212,7 @@ apply_next_batch(struct removals *r, struct store *st, struct removal_batch *b)
 	if (r->outlasts_interrupt ? ctl_progress_is_abandoned()
 				  : ctl_progress_is_to_stop())
 		return ERR_UNAVAILABLE;
-	b->n = fread(b->items, sizeof(*b->items), PER_TRANSACTION, r->file);
-	if (b->n == 0 || ferror(r->file))
+	if (!read_batch(b, r->file))
 		return report_file_error(r);
 	b->before = r->counts;
 	if ((e = transaction_write(st, apply_batch, b)) != ERR_OK) {
@@ -215,6 +242,7 @@ removals_apply(
 		return report_file_error(r);
 	b = xcalloc(1, sizeof(*b));
 	b->page = page_new();
+	b->lists = page_new();
 	b->rows.indexing = indexing_new();
 	progress->what = "scavenged events removed";
 	for (done = 0; done < r->n && e == ERR_OK; done += b->n) {
@@ -224,6 +252,7 @@ removals_apply(
 	ctl_progress_end(progress);
 	indexing_free(&b->rows.indexing);
 	page_free(&b->page);
+	page_free(&b->lists);
 	free(b);
 	return e;
 }

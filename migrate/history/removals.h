@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "lib/err.h"
+#include "lib/slice.h"
 
 struct ctl_progress;
 struct store;
@@ -26,6 +27,8 @@ struct removal {
 	uint64_t position;  /* in the store */
 	unsigned int flags; /* of the redacted event */
 	enum removal_kind kind;
+	struct slice
+	    fields; /* a list, if only those are erased; it is copied */
 };
 
 struct removal_counts {

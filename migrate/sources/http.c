@@ -89,7 +89,7 @@ request_page(struct migrate_source *s, struct ctl_call *call)
 	char *path =
 	    s->is_rill ? xasprintf(EXPORT
 			     "%s?links=marked&content=marked&ignored=marked"
-			     "&erased=marked",
+			     "&erased=marked&fields=marked",
 			     s->cursor)
 		       : xasprintf("/streams/%%24all/%s/forward/%zu?embed=body",
 			     s->cursor, s->count);

@@ -19,6 +19,7 @@
 #include "store/access/system_damage.h"
 #include "store/bdb/env.h"
 #include "store/bdb/txn.h"
+#include "store/events/field_erasure.h"
 #include "store/events/name.h"
 #include "store/events/tag_rule.h"
 #include "store/read/stream.h"
@@ -38,6 +39,7 @@ struct defaults {
 	uint64_t stream_id;
 	struct event event; /* only number and created are set */
 	char *text;
+	size_t text_len;
 	struct lists lists;
 	struct tag_rules *tag_rules; /* NULL: there are none */
 	struct retention *retention; /* NULL: no category has any */
@@ -314,6 +316,8 @@ has_effect(struct slice name, struct json_value v, struct json_fault *fault)
 		return are_tag_acls(v, fault);
 	if (json_says(name, slice_str(RETENTION_MEMBER)))
 		return retention_check(v, fault) && are_categories(v, fault);
+	if (json_says(name, slice_str(PERSONAL_FIELDS_MEMBER)))
+		return v.kind == JSON_KIND_NULL || field_lists_check(v, fault);
 	return !json_says(name, slice_str("$categoryAcl")) ||
 	       are_categories(v, fault);
 }
@@ -329,6 +333,7 @@ defaults_have_effect(
 	    SPELLING_NAME("$tagAcl"),
 	    SPELLING_NAME(RETENTION_MEMBER),
 	    SPELLING_NAME(TAG_RULES_MEMBER),
+	    SPELLING_NAME(PERSONAL_FIELDS_MEMBER),
 	};
 	struct tag_rules rules;
 	struct slice name;
@@ -440,7 +445,7 @@ read_defaults(struct txn *tx, const struct event *ev, struct defaults **out)
 		free(d);
 		return ERR_NO_MEMORY;
 	}
-	if (ev->data.n > 0)
+	if ((d->text_len = ev->data.n) > 0)
 		memcpy(d->text, ev->data.p, ev->data.n);
 	if (!read_document(&d->lists, slice(d->text, ev->data.n), &fault)) {
 		close_all(d);
@@ -673,4 +678,22 @@ defaults_find(const struct defaults *d, struct slice stream, const char *right,
 		   is_system ? d->lists.system : d->lists.user, right, list)
 		   ? DEFAULTS_OF_KIND
 		   : DEFAULTS_NONE;
+}
+
+enum err
+defaults_copy_personal_fields(struct txn *tx, void *fields)
+{
+	const struct defaults *d;
+	struct json_fault fault;
+	struct json_value v;
+	const enum err e = defaults_get(tx, &d);
+
+	buf_reset(fields);
+	if (e != ERR_OK || d == NULL ||
+	    !json_parse(&v, slice(d->text, d->text_len), NULL))
+		return e;
+	v = json_member(v, PERSONAL_FIELDS_MEMBER);
+	if (field_lists_check(v, &fault))
+		buf_add_slice(fields, v.text);
+	return buf_error(fields);
 }

@@ -1,6 +1,7 @@
 /*
  * defaults - the $acl that streams without their own lists have, the retention
- * of categories (retention.h), and the rules for tags (tag_rule.h).
+ * of categories (retention.h), the rules for tags (tag_rule.h), and the
+ * personal fields of event types (field_erasure.h).
  *
  * They stand in the newest event of $settings:
  *
@@ -61,6 +62,12 @@ enum err defaults_get_policies(struct txn *, const struct policies **);
 
 /* The same for the tag rules alone. */
 enum err defaults_get_tag_rules(struct txn *, const struct tag_rules **);
+
+/*
+ * A txn_body_f: replace the contents of a buf by the personal fields, or by
+ * nothing if none are valid.  Fails as defaults_get(), or with ERR_NO_MEMORY.
+ */
+enum err defaults_copy_personal_fields(struct txn *, void *fields);
 
 /*
  * Have a transaction see the defaults and policies that the events below a

@@ -141,6 +141,10 @@ find_mistake_in(struct slice type)
 		       "commas, or write * for all.";
 	if (is_in_any_case(type, "$any") || is_in_any_case(type, "$all"))
 		return "Write * for all event types.";
+	if (starts_in_any_case(type, "$field") &&
+	    !slice_is(type, SQL_ON_FIELDS))
+		return "Write " SQL_ON_FIELDS
+		       " for an event that has lost fields.";
 	if ((starts_in_any_case(type, "$del") ||
 		starts_in_any_case(type, "$eras")) &&
 	    !slice_is(type, SQL_ON_DELETED) && !slice_is(type, SQL_ON_ERASED) &&

@@ -274,8 +274,10 @@ check_has_value(struct sql_reader *r, struct slice name)
 	const bool is_deletion =
 	    object_has_text(r->section, "name", SQL_ON_DELETED);
 
-	if (!r->is_strict || (!is_deletion && !object_has_text(r->section,
-						  "name", SQL_ON_ERASED)))
+	if (!r->is_strict ||
+	    (!is_deletion &&
+		!object_has_text(r->section, "name", SQL_ON_ERASED) &&
+		!object_has_text(r->section, "name", SQL_ON_FIELDS)))
 		return true;
 	if (name.p[0] == '$' && !slice_starts(name, "$data") &&
 	    !slice_starts(name, "$metadata") &&
@@ -428,7 +430,8 @@ static bool
 is_notice(const char *type)
 {
 	return strcmp(type, SQL_ON_DELETED) == 0 ||
-	       strcmp(type, SQL_ON_ERASED) == 0;
+	       strcmp(type, SQL_ON_ERASED) == 0 ||
+	       strcmp(type, SQL_ON_FIELDS) == 0;
 }
 
 /* A type that is named late still gets the earlier sections for all types. */

@@ -26,9 +26,10 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-/* As types: a stream was deleted; an event was erased. */
+/* As types: a stream was deleted; an event was erased, or fields of one. */
 #define SQL_ON_DELETED "$deleted"
 #define SQL_ON_ERASED  "$erased"
+#define SQL_ON_FIELDS  "$fieldsErased"
 
 /*
  * It reads whatever a release has stored.  The caller drops the result.  NULL:

@@ -55,6 +55,12 @@ struct buf;
 /* Metadata that sets nothing: the server that it came from ignored it. */
 #define EVENT_IGNORED 32u
 
+/*
+ * The same bit in a stream whose events can be erased, which no metastream is.
+ * Ask event_has_erased_fields() of field_erasure.h.
+ */
+#define EVENT_FIELDS_ERASED EVENT_IGNORED
+
 /* Its data and metadata are gone: see store/write/erasure.h. */
 #define EVENT_ERASED 64u
 

@@ -211,3 +211,21 @@ index_entry_find(struct txn *tx, const struct index_rule *rule,
 		return follow_link(tx, ie, &out->entry);
 	return ERR_OK;
 }
+
+enum err
+index_entry_find_key(struct txn *tx, const struct index_rule *rule,
+    const struct indexing_event *ie, const struct index_placing *wanted)
+{
+	struct buf text = {0};
+	struct index_placing p = {
+	    .text = &text, .tag_rules = wanted->tag_rules};
+	enum err e = index_entry_find(tx, rule, ie, &p);
+
+	while (e == ERR_OK && index_key_order(&p.key, &wanted->key) != 0)
+		if (!index_entry_next(rule, &p))
+			e = ERR_NO_EVENT;
+	if (buf_failed(&text))
+		e = ERR_NO_MEMORY;
+	buf_fini(&text);
+	return e;
+}

@@ -93,4 +93,11 @@ enum err index_entry_find(struct txn *, const struct index_rule *,
 /* Advance to its next entry, since it has one for each tag.  False: no more. */
 bool index_entry_next(const struct index_rule *, struct index_placing *);
 
+/*
+ * Whether the event has an entry with the key of a placing, of which only that
+ * and the tag rules are read.  Returns as index_entry_find().
+ */
+enum err index_entry_find_key(struct txn *, const struct index_rule *,
+    const struct indexing_event *, const struct index_placing *);
+
 #endif

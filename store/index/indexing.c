@@ -423,25 +423,6 @@ remove_entry(struct txn *tx, const struct index_placing *p)
 	return tbl_indexes_put(tx, &p->key, &b);
 }
 
-/* ERR_NO_EVENT: by this rule, the event is not in that index. */
-static enum err
-find_in_index(const struct indexing *ix, const struct index_rule *rule,
-    const struct indexing_event *ie, const struct index_key *key)
-{
-	struct buf text = {0};
-	struct index_placing p = {
-	    .text = &text, .tag_rules = &ix->all_rules.tag_rules};
-	enum err e = index_entry_find(ix->tx, rule, ie, &p);
-
-	while (e == ERR_OK && index_key_order(&p.key, key) != 0)
-		if (!index_entry_next(rule, &p))
-			e = ERR_NO_EVENT;
-	if (buf_failed(&text))
-		e = ERR_NO_MEMORY;
-	buf_fini(&text);
-	return e;
-}
-
 static enum err
 erase_by_rule(struct indexing *ix, const struct index_rule *rule,
     const struct indexing_event *before, const struct indexing_event *after)
@@ -455,7 +436,7 @@ erase_by_rule(struct indexing *ix, const struct index_rule *rule,
 	if (buf_failed(&ix->text))
 		return ERR_NO_MEMORY;
 	do {
-		e = find_in_index(ix, rule, after, &p.key);
+		e = index_entry_find_key(ix->tx, rule, after, &p);
 		if (e == ERR_NO_EVENT)
 			e = remove_entry(ix->tx, &p);
 	} while (e == ERR_OK && index_entry_next(rule, &p));

@@ -35,3 +35,19 @@ index_removal_queue(struct txn *tx, const struct index_rules *all,
 	buf_fini(&text);
 	return e;
 }
+
+enum err
+index_removal_check(struct txn *tx, const struct index_key *key,
+    const struct indexing_event *ie)
+{
+	struct index_rules all;
+	size_t i;
+	const enum err e = index_settings_read(tx, &all);
+
+	for (i = 0; e == ERR_OK && i < all.n; i++)
+		if (tbl_indexes_key_has_rule(key, &all.rules[i]))
+			return index_entry_find_key(tx, &all.rules[i], ie,
+			    &(struct index_placing){
+				.key = *key, .tag_rules = &all.tag_rules});
+	return e == ERR_OK ? ERR_NO_EVENT : e;
+}

@@ -1,5 +1,5 @@
 /*
- * removal - telling the next sweep about an event that is erased or scavenged.
+ * removal - the entries of an event that is erased or scavenged.
  */
 #ifndef STORE_INDEX_REMOVAL_H
 #define STORE_INDEX_REMOVAL_H
@@ -13,5 +13,12 @@
  */
 enum err index_removal_queue(
     struct txn *, const struct index_rules *, const struct indexing_event *);
+
+/*
+ * Whether an event that has lost fields still belongs in the index of a tag or
+ * a correlation id.  ERR_NO_EVENT: it does not.  Else as index_settings_read().
+ */
+enum err index_removal_check(
+    struct txn *, const struct index_key *, const struct indexing_event *);
 
 #endif

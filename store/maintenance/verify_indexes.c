@@ -17,6 +17,7 @@
 #include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/derived_name.h"
+#include "store/events/field_erasure.h"
 #include "store/events/link_format.h"
 #include "store/events/page.h"
 #include "store/index/entry.h"
@@ -267,7 +268,9 @@ verify_indexes_expect(struct verify_indexes *c, const struct indexing_event *ie)
 {
 	enum err e;
 
-	if (ie->event->flags & EVENT_LOST)
+	/* The entries of either are those of data that it no longer has. */
+	if ((ie->event->flags & EVENT_LOST) != 0 ||
+	    event_has_erased_fields(ie->stream, ie->event))
 		return number_set_add(&c->lost, ie->event->position);
 	if ((e = note_position(c, ie->event)) == ERR_OK)
 		e = expect_postings(c, ie);

@@ -4,6 +4,7 @@
 #include "lib/json/string.h"
 #include "store/access/defaults.h"
 #include "store/events/comparison.h"
+#include "store/events/field_erasure.h"
 #include "store/events/filter.h"
 #include "store/events/link_format.h"
 #include "store/events/name.h"
@@ -12,6 +13,7 @@
 #include "store/events/secondary_index.h"
 #include "store/events/tag.h"
 #include "store/events/tag_rule.h"
+#include "store/index/user/lookup.h"
 #include "store/read/content_filter.h"
 
 static bool
@@ -121,6 +123,9 @@ content_filter_matches(struct txn *tx, const struct filter *f,
 		return ERR_NO_EVENT;
 	if (f->until != 0 && ev->created >= f->until)
 		return ERR_NO_EVENT;
+	if (event_has_erased_fields(stream, ev) && filter_user_index(f).n > 0)
+		e = index_lookup_confirm(tx, filter_user_index(f),
+		    &(struct indexing_event){.stream = stream, .event = ev});
 	for (i = 0; i < f->contains.n && e == ERR_OK; i++)
 		e = match_contains(ev->data, f->contains.texts[i]);
 	if (e == ERR_OK && f->where.n > 0)

@@ -13,12 +13,14 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/indexes.h"
 #include "store/bdb/tables/streams.h"
+#include "store/events/field_erasure.h"
 #include "store/events/filter.h"
 #include "store/events/link_format.h"
 #include "store/events/page.h"
 #include "store/index/cursor.h"
 #include "store/index/entry.h"
 #include "store/index/merge.h"
+#include "store/index/removal.h"
 #include "store/index/settings.h"
 #include "store/read/show_hidden.h"
 #include "store/read/source_kind.h"
@@ -513,12 +515,23 @@ find_unread(struct walk *w, const struct index_entry *entry, struct found *f)
 	return find_written(w, entry, f);
 }
 
-/* An erasure misses the entries of a rule that is not set at the time. */
-static bool
-is_outdated(const struct walk *w, const struct found *f)
+/*
+ * An erasure misses the entries of a rule that is not set at the time.
+ * ERR_NO_EVENT: this is one.
+ */
+static enum err
+check_is_current(const struct walk *w, const struct found *f)
 {
-	return index_is_of_content(w->source->index.kind) &&
-	       (f->event.flags & EVENT_ERASED) != 0;
+	if (!index_is_of_content(w->source->index.kind))
+		return ERR_OK;
+	if ((f->event.flags & EVENT_ERASED) != 0)
+		return ERR_NO_EVENT;
+	return w->source->index.rule != 0 &&
+		       event_has_erased_fields(f->stream, &f->event)
+		   ? index_removal_check(w->view.tx, &w->key,
+			 &(struct indexing_event){
+			     .stream = f->stream, .event = &f->event})
+		   : ERR_OK;
 }
 
 /*
@@ -542,11 +555,13 @@ show_entry(struct walk *w, int64_t number, const struct index_entry *entry)
 		e = find_unread(w, entry, &f);
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
-	if (written(&f)->created >= w->source->stream.oldest &&
-	    !is_outdated(w, &f))
+	e = written(&f)->created >= w->source->stream.oldest
+		? check_is_current(w, &f)
+		: ERR_NO_EVENT;
+	if (e == ERR_OK)
 		return add_entry(w, number, &f);
 	w->view.passed++;
-	return ERR_OK;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 static enum err

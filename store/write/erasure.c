@@ -1,8 +1,11 @@
 #include "config.h"
 
 #include "lib/json/string.h"
+#include "store/bdb/continuous_backup/backup_rows.h"
+#include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/events.h"
 #include "store/events/derived_name.h"
+#include "store/events/field_erasure.h"
 #include "store/events/link_format.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
@@ -13,12 +16,11 @@
 #include "store/write/rows.h"
 
 bool
-erasure_is_allowed(const struct erasure_item *item)
+erasure_is_allowed(struct slice stream, int64_t number)
 {
-	return (!name_is_system(item->stream) ||
-		   derived_name_is_result(item->stream) ||
-		   derived_name_is_parked(item->stream)) &&
-	       item->number >= 0 && item->number != EVENT_NUMBER_TOMB;
+	return (!name_is_system(stream) || derived_name_is_result(stream) ||
+		   derived_name_is_parked(stream)) &&
+	       number >= 0 && number != EVENT_NUMBER_TOMB;
 }
 
 /* An event can have the type of a link and any data. */
@@ -41,6 +43,7 @@ erasure_blank(struct slice stream, struct event *ev)
 		ev->flags &= EVENT_LINK_COUNTS;
 	}
 	ev->metadata = slice_str(ERASURE_METADATA);
+	ev->flags &= ~EVENT_FIELDS_ERASED;
 	ev->flags |= EVENT_METADATA_IS_JSON | EVENT_ERASED;
 }
 
@@ -98,11 +101,28 @@ queue_indexes(struct txn *tx, const struct target *t, const struct event *ev)
 	return e == ERR_UNAVAILABLE ? ERR_OK : e;
 }
 
-enum err
-erasure_erase_event(
-    struct rows *rs, struct target *t, int64_t number, struct page *pg)
+static enum err
+erase_fields(struct rows *rs, struct target *t, const struct event *before,
+    struct slice list)
 {
-	struct event before = {.number = number}, after;
+	struct field_erasure x = {0};
+	struct event after = *before;
+	enum err e = field_erasure_apply(&x, list, &after);
+
+	if (e == ERR_OK && x.has_changed &&
+	    (e = rows_replace(rs, t, before, &after)) == ERR_OK &&
+	    (e = queue_indexes(rs->tx, t, before)) == ERR_OK)
+		e = tbl_backup_add_fields(
+		    rs->tx, &after, list, rs->next.position);
+	field_erasure_fini(&x);
+	return e;
+}
+
+enum err
+erasure_erase_event(struct rows *rs, struct target *t,
+    const struct erasure_item *item, struct page *pg)
+{
+	struct event before = {.number = item->number}, after;
 	enum err e;
 
 	page_reset(pg);
@@ -111,10 +131,37 @@ erasure_erase_event(
 		return e == ERR_NO_EVENT ? ERR_OK : e;
 	if (derived_name_is_parked(t->name))
 		return erase_reason(rs, t, &before);
+	if (item->fields.n > 0)
+		return erase_fields(rs, t, &before, item->fields);
 	after = before;
 	erasure_blank(t->name, &after);
 	e = rows_replace(rs, t, &before, &after);
 	return e == ERR_OK ? queue_indexes(rs->tx, t, &before) : e;
+}
+
+enum err
+erasure_repeat(struct rows *rs, const struct backup_erasure *x, struct page *pg)
+{
+	char name[STREAM_MAX_META_NAME];
+	struct erasure_item item;
+	struct block_record r;
+	struct target t;
+	struct event ev;
+	enum err e;
+
+	if ((e = event_log_get(rs->tx, x->position, &r)) != ERR_OK ||
+	    (e = event_decode(&ev, r.event)) != ERR_OK)
+		return e;
+	if (guid_cmp(&ev.id, &x->id) != 0 || r.stream.n > sizeof(name) ||
+	    !erasure_is_allowed(r.stream, r.number))
+		return ERR_NO_EVENT;
+	memcpy(name, r.stream.p, r.stream.n);
+	item =
+	    (struct erasure_item){slice(name, r.stream.n), r.number, x->fields};
+	if ((e = target_load(rs->tx, &t, item.stream)) != ERR_OK ||
+	    (e = erasure_erase_event(rs, &t, &item, pg)) != ERR_OK)
+		return e;
+	return rows_save(rs, &t);
 }
 
 /* Erase the items from *i on that are of one stream, and move *i past them. */
@@ -131,7 +178,7 @@ erase_in_stream(
 	}
 	while (
 	    e == ERR_OK && *i < er->n && slice_eq(er->items[*i].stream, t.name))
-		e = erasure_erase_event(rs, &t, er->items[(*i)++].number, pg);
+		e = erasure_erase_event(rs, &t, &er->items[(*i)++], pg);
 	return e == ERR_OK ? rows_save(rs, &t) : e;
 }
 

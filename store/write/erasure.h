@@ -1,5 +1,6 @@
 /*
- * erasure - taking the data and metadata out of events, inside a transaction.
+ * erasure - taking the data and metadata out of events, or some of their fields
+ * (store/events/field_erasure.h), inside a transaction.
  *
  * An erased event keeps its number, position, id, type and time, so versions
  * and positions hold, and a retry of its append is still recognized.
@@ -17,6 +18,7 @@
 
 struct append;
 struct append_batch;
+struct backup_erasure;
 struct event;
 struct page;
 struct rows;
@@ -31,6 +33,7 @@ struct target;
 struct erasure_item {
 	struct slice stream; /* borrowed */
 	int64_t number;
+	struct slice fields; /* a list, borrowed; empty: everything */
 };
 
 struct erasure {
@@ -43,7 +46,7 @@ struct erasure {
  * or a metastream, since the server acts on those.  Results of projections and
  * parked messages are the exceptions.
  */
-bool erasure_is_allowed(const struct erasure_item *);
+bool erasure_is_allowed(struct slice stream, int64_t number);
 
 /*
  * Make it what an erased event of this stream is.  A link keeps its data, and
@@ -58,11 +61,19 @@ void erasure_blank(struct slice stream, struct event *);
 bool erasure_is_done(struct slice stream, const struct event *);
 
 /*
- * Erase one that is allowed, unless it is gone or erased.  The page is reset,
- * and the caller saves the target.  The errors of rows_replace().
+ * Erase from one of the target's that is allowed, unless it is gone or has
+ * nothing of that to lose.  The page is reset, and the caller saves the target.
+ * The errors of rows_replace() and field_erasure_apply().
  */
 enum err erasure_erase_event(
-    struct rows *, struct target *, int64_t number, struct page *);
+    struct rows *, struct target *, const struct erasure_item *, struct page *);
+
+/*
+ * Do what a record says, and save the stream.  ERR_NO_EVENT: this store does
+ * not have the event.  Else as above.
+ */
+enum err erasure_repeat(
+    struct rows *, const struct backup_erasure *, struct page *);
 
 /*
  * Execute an append and, if it is written, erase these events, which must be

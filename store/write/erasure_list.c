@@ -21,6 +21,7 @@ struct listing {
 	struct txn *tx;
 	struct page *page;
 	struct buf items;
+	struct slice fields; /* of the item in hand */
 };
 
 static void
@@ -30,6 +31,11 @@ begin_item(struct listing *l, struct slice stream, int64_t number)
 	if (!name_is_system(stream)) {
 		buf_add_str(&l->items, "\"streamId\":");
 		json_quote(&l->items, stream);
+		buf_add_char(&l->items, ',');
+	}
+	if (l->fields.n > 0) {
+		buf_add_str(&l->items, "\"fields\":");
+		json_quote(&l->items, l->fields);
 		buf_add_char(&l->items, ',');
 	}
 	buf_printf(&l->items, "\"eventNumber\":%" PRId64, number);
@@ -53,6 +59,7 @@ add_item(struct listing *l, const struct erasure_item *item)
 	enum err e = tbl_streams_get(l->tx, item->stream, &r);
 
 	page_reset(l->page);
+	l->fields = item->fields;
 	if (e != ERR_OK || derived_name_is_parked(item->stream))
 		return e == ERR_NO_STREAM ? ERR_OK : e;
 	if ((e = tbl_events_get(l->tx, l->page, r.id, &ev)) == ERR_NO_EVENT)
@@ -121,6 +128,7 @@ add_chosen(struct listing *l, const struct new_event *record)
 		return e;
 	if (json_int(json_member(data, "number").text, &chosen.from))
 		chosen.to = chosen.from;
+	l->fields = json_member(data, "fields").text;
 	json_unescape(&name, stream.text);
 	if ((e = buf_error(&name)) == ERR_OK)
 		e = add_gaps(l, buf_slice(&name), chosen);

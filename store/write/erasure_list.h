@@ -9,7 +9,8 @@
  *     {"streamId", "eventNumber", "lastNumber"}, ...]}
  *
  * The second form is for events that had been scavenged.  If the list's own
- * position is wrong, an import has moved the events, so theirs are too.
+ * position is wrong, an import has moved the events, so theirs are too.  If
+ * only fields were erased, either form has "fields": their JSON, as a string.
  *
  * The name of a system stream may hold a value that a purge has to forget.  It
  * is left out, and only the event's position leads to it.

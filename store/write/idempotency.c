@@ -5,6 +5,7 @@
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/scavenged.h"
+#include "store/events/field_erasure.h"
 #include "store/write/erasure_history.h"
 #include "store/write/idempotency.h"
 #include "store/write/rows.h"
@@ -156,7 +157,8 @@ compare_content(struct work *w, size_t i, int64_t number, enum match *m)
 		return e;
 	if (slice_eq(sent.data, stored.data))
 		*m = MATCH_CONTENT;
-	else if ((stored.flags & EVENT_ERASED) != 0)
+	else if ((stored.flags & EVENT_ERASED) != 0 ||
+		 event_has_erased_fields(w->stream.name, &stored))
 		*m = MATCH_ERASED;
 	return ERR_OK;
 }

@@ -11,6 +11,7 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/switchover.h"
 #include "store/events/event_record.h"
+#include "store/events/field_erasure.h"
 #include "store/events/link_format.h"
 #include "store/events/name.h"
 #include "store/index/content_keys.h"
@@ -249,8 +250,9 @@ rows_replace(struct rows *rs, struct target *t, const struct event *before,
 	e = tbl_events_replace(rs->tx, &record);
 	r->bytes = r->bytes - event_record_size(before) + ne.record_len;
 	new_event_fini(&ne);
-	if (e != ERR_OK ||
-	    (e = tbl_backup_add_erasure(rs->tx, after)) != ERR_OK)
+	if (e == ERR_OK && !event_has_erased_fields(t->name, after))
+		e = tbl_backup_add_erasure(rs->tx, after);
+	if (e != ERR_OK)
 		return e;
 	return indexing_erase(rs->indexing,
 	    &(struct indexing_event){t->name, r->id, before},

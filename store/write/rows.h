@@ -101,8 +101,8 @@ enum err rows_reindex_next(struct rows *);
 
 /*
  * Write what is left of an event that is erased, and take it out of the indexes
- * that its data and metadata had put it in; indexing is set.  ERR_NO_MEMORY,
- * ERR_CORRUPT.
+ * that it no longer belongs in; indexing is set.  If it only loses fields, the
+ * caller records which: tbl_backup_add_fields().  ERR_NO_MEMORY, ERR_CORRUPT.
  */
 enum err rows_replace(struct rows *, struct target *,
     const struct event *before, const struct event *after);

@@ -11,6 +11,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/guid.h"
+#include "store/events/field_erasure.h"
 #include "store/process/store.h"
 #include "store/process/transaction.h"
 #include "store/process/writer/submit.h"
@@ -79,7 +80,9 @@ find_owner(struct txn *tx, struct search *s, const struct stream *st,
 		e = stream_event(tx, st, number, s->page);
 	/* Of an erased event, as of a hidden one, the source is not known. */
 	if (e == ERR_OK &&
-	    (page_entry(s->page, 0)->event.flags & EVENT_ERASED) == 0) {
+	    (page_entry(s->page, 0)->event.flags & EVENT_ERASED) == 0 &&
+	    !event_has_erased_fields(
+		st->name, &page_entry(s->page, 0)->event)) {
 		cloud_name_print(&name, &page_entry(s->page, 0)->event);
 		if (name.n == 0)
 			print_other(&name, s->url, &sent->event->id);

@@ -3,6 +3,7 @@
 #include "fcgi/http/formats/entry.h"
 #include "fcgi/http/formats/json_out.h"
 #include "lib/json/json.h"
+#include "store/events/field_erasure.h"
 
 /* Bytes that are JSON stand as they are, others as a string. */
 static void
@@ -31,12 +32,15 @@ print_id(struct json_out *o, const char *name, const struct guid *id)
 
 /* Unlike the metadata, a client that appends cannot forge this. */
 static void
-print_redacted(struct json_out *o, const struct event *ev, bool even_false)
+print_redacted(struct json_out *o, const struct entry *e, bool even_false)
 {
+	const struct event *ev = entry_subject(e);
 	const bool is_erased = (ev->flags & EVENT_ERASED) != 0;
 
 	if (is_erased || even_false)
 		json_out_bool_member(o, "isRedacted", is_erased);
+	if (event_has_erased_fields(entry_subject_stream(e), ev))
+		json_out_bool_member(o, "hasErasedFields", true);
 }
 
 void
@@ -53,7 +57,7 @@ entry_json_content(struct json_out *o, const struct entry *e)
 	print_value(o, ev->data, event_data_is_json(ev));
 	json_out_name(o, "metadata");
 	print_value(o, ev->metadata, event_metadata_is_json(ev));
-	print_redacted(o, ev, false);
+	print_redacted(o, e, false);
 	json_out_close(o, '}');
 }
 
@@ -128,7 +132,7 @@ print_rich(struct json_out *o, const struct entry *e, enum embed embed)
 	json_out_bool_member(o, "isMetaData", with_text && ev->metadata.n > 0);
 	json_out_bool_member(o, "isLinkMetaData",
 	    with_text && is_link && e->event.metadata.n > 0);
-	print_redacted(o, ev, o->has_nulls);
+	print_redacted(o, e, o->has_nulls);
 	json_out_int_member(o, "positionEventNumber", e->event.number);
 	json_out_string_member(o, "positionStreamId", e->stream);
 }

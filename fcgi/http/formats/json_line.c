@@ -5,6 +5,7 @@
 #include "lib/clock.h"
 #include "lib/encoding.h"
 #include "lib/json/json.h"
+#include "store/events/field_erasure.h"
 #include "store/events/page.h"
 #include "store/events/tag.h"
 
@@ -158,6 +159,8 @@ print_members(
 	print_text(b, ",\"updated\":", slice_str(updated));
 	if ((ev->flags & EVENT_ERASED) != 0)
 		buf_add_str(b, ",\"isRedacted\":true");
+	if (event_has_erased_fields(entry_subject_stream(e), ev))
+		buf_add_str(b, ",\"hasErasedFields\":true");
 	if (e->tags.p != NULL)
 		print_tags(b, e->tags);
 	if (event_content_type_is_json(ev) != data.is_json)

@@ -18,13 +18,19 @@
 #include "fcgi/service/members.h"
 #include "lib/alloc.h"
 #include "lib/identity.h"
+#include "lib/json/string.h"
 #include "lib/logging/log.h"
+#include "store/access/defaults.h"
 #include "store/bdb/tables/switchover.h"
 #include "store/connectors/senders.h"
+#include "store/events/derived_name.h"
 #include "store/events/tag.h"
+#include "store/index/user/registry.h"
 #include "store/maintenance/erasure/erase.h"
+#include "store/maintenance/erasure/field_survey.h"
 #include "store/maintenance/erasure/parked_scan.h"
 #include "store/process/transaction.h"
+#include "store/process/writer/submit.h"
 #include "store/projections/partition_scan.h"
 #include "store/projections/traces.h"
 
@@ -38,6 +44,9 @@ struct findings {
 	struct partition_scan partitions;
 	struct parked_scan parked;
 	struct senders senders;
+	struct field_survey survey; /* only of an erasure of fields */
+	struct erasure_item
+	    *copies; /* for each of the traces; no stream: clean */
 };
 
 /* Returns what is wrong with the member, or NULL. */
@@ -77,8 +86,14 @@ read_member(struct erase *er, struct slice name, const json_t *v)
 		er->with_copies = json_is_true(v);
 		return json_is_boolean(v) ? NULL : "must be true or false";
 	}
-	return "is unknown: use \"stream\", \"number\", \"tag\", \"dryRun\", "
-	       "\"includingCopies\" and \"reason\"";
+	if (slice_is(name, "personal"))
+		return json_is_true(v)
+			   ? NULL
+			   : "must be true, or be left out to erase more";
+	if (slice_is(name, "fields"))
+		return NULL; /* see read_fields() */
+	return "is unknown: use \"stream\", \"number\", \"tag\", \"fields\", "
+	       "\"personal\", \"dryRun\", \"includingCopies\" and \"reason\"";
 }
 
 static bool
@@ -94,8 +109,7 @@ check_choice(struct request *r, const struct erasure_choice *c)
 					  "\"number\" goes with \"stream\", "
 					  "not with \"tag\".");
 	return read_check_name(r, c->stream) &&
-	       (erasure_is_allowed(&(struct erasure_item){
-		    c->stream, has_number ? c->number : 0}) ||
+	       (erasure_is_allowed(c->stream, has_number ? c->number : 0) ||
 		   fail_because(r, ERR_INVALID,
 		       "Tombstones and events of streams that start with $ "
 		       "cannot be erased, except for results and parked "
@@ -134,6 +148,60 @@ read_request(struct request *r, json_t *body, struct erase *er)
 	return check_choice(r, &er->choice);
 }
 
+/* The list is taken as it was written, so that a value keeps its bytes. */
+static bool
+read_list(struct request *r, struct erase *er)
+{
+	struct json_value v = {0};
+	struct json_fault fault;
+
+	json_parse(&v, buf_slice(&r->body), NULL);
+	v = json_member(v, "fields");
+	er->fields = v.text;
+	return field_list_check(v, &fault) ||
+	       fail_format(
+		   r, ERR_INVALID, "\"fields\" is wrong: %s.", fault.why);
+}
+
+/* A replica that lags would erase by older settings. */
+static bool
+read_personal(struct request *r, struct erase *er, struct buf *lists)
+{
+	struct store *st = r->server->store;
+	enum err e;
+
+	if ((e = submit_catch_up(st)) != ERR_OK ||
+	    (e = transaction_read(st, defaults_copy_personal_fields, lists)) !=
+		ERR_OK)
+		return fail_with(r, e);
+	er->fields = buf_slice(lists);
+	return lists->n > 0 ||
+	       fail_because(r, ERR_INVALID,
+		   "$settings names no personal fields. Give it a member such "
+		   "as \"" PERSONAL_FIELDS_MEMBER
+		   "\": {\"order-placed\": [\"/customer/address\"]}.");
+}
+
+/* Here null is not ignored, since whole events would be erased. */
+static bool
+read_fields(
+    struct request *r, json_t *body, struct erase *er, struct buf *lists)
+{
+	const bool has_list = json_object_get(body, "fields") != NULL;
+	const json_t *personal = json_object_get(body, "personal");
+
+	if (!has_list && personal == NULL)
+		return true;
+	if (personal != NULL && (has_list || json_is_null(personal)))
+		return fail_because(r, ERR_INVALID,
+		    "Give either \"fields\" or \"personal\": true.");
+	if (derived_name_is_parked(er->choice.stream))
+		return fail_because(r, ERR_INVALID,
+		    "A parked message loses only its reason, so name no "
+		    "fields.");
+	return has_list ? read_list(r, er) : read_personal(r, er, lists);
+}
+
 static void
 fail_erasure(struct request *r, const struct erase *er, enum err e)
 {
@@ -141,6 +209,11 @@ fail_erasure(struct request *r, const struct erase *er, enum err e)
 		fail_because(r, ERR_CONFLICT,
 		    "The stream $erasures has been permanently deleted, so an "
 		    "erasure cannot be recorded.");
+	else if (e == ERR_TOO_LARGE && er->fields.n > 0 &&
+		 er->counts.events == 0)
+		fail_because(r, ERR_INVALID,
+		    "The value would make an event too large, or nest it too "
+		    "deeply. Use a smaller one.");
 	else if (!er->is_dry_run &&
 		 (er->counts.events > 0 || e == ERR_NOT_ACKED))
 		fail_format(r, e,
@@ -151,17 +224,10 @@ fail_erasure(struct request *r, const struct erase *er, enum err e)
 		fail_with(r, e);
 }
 
-static struct erasure_item
-item_of(const struct traces_copy *copy)
-{
-	return (struct erasure_item){slice_str(copy->stream), copy->number};
-}
-
 static void
-print_copy(
-    struct json_out *o, const struct erase *er, const struct traces_copy *copy)
+print_copy(struct json_out *o, const struct findings *f, size_t i)
 {
-	const struct erasure_item item = item_of(copy);
+	const struct traces_copy *copy = &f->traces.copies[i];
 
 	json_out_open_item(o, '{');
 	json_out_string_member(o, "stream", slice_str(copy->stream));
@@ -171,14 +237,19 @@ print_copy(
 		buf_add_str(o->buf, "null");
 	else
 		json_out_string(o, slice_str(copy->projection));
-	if (er->with_copies)
-		json_out_bool_member(o, "erased", erasure_is_allowed(&item));
+	if (f->erase->with_copies)
+		json_out_bool_member(o, "erased",
+		    erasure_is_allowed(slice_str(copy->stream), copy->number));
+	if (f->erase->fields.n > 0)
+		json_out_bool_member(
+		    o, "onlyFields", f->copies[i].fields.n > 0);
 	json_out_close(o, '}');
 }
 
 static void
-print_traces(struct json_out *o, const struct erase *er, const struct traces *t)
+print_traces(struct json_out *o, const struct findings *f)
 {
+	const struct traces *t = &f->traces;
 	size_t i;
 
 	json_out_open_member(o, "projections", '[');
@@ -190,7 +261,8 @@ print_traces(struct json_out *o, const struct erase *er, const struct traces *t)
 	json_out_close(o, ']');
 	json_out_open_member(o, "copies", '[');
 	for (i = 0; i < t->ncopies; i++)
-		print_copy(o, er, &t->copies[i]);
+		if (f->copies[i].stream.n > 0)
+			print_copy(o, f, i);
 	json_out_close(o, ']');
 }
 
@@ -251,6 +323,39 @@ print_old_server(struct json_out *o, struct store *st)
 }
 
 static void
+print_findings(
+    struct json_out *o, const char *name, const struct survey_findings *f)
+{
+	char *listed = json_dumps(f->listed, 0);
+
+	json_out_open_member(o, name, '{');
+	json_out_int_member(o, "count", (int64_t)f->n);
+	json_out_name(o, "listed");
+	buf_add_str(o->buf, listed != NULL ? listed : "[]");
+	json_out_close(o, '}');
+	free(listed);
+}
+
+/* See index_lookup_confirm(). */
+static void
+print_computed_indexes(struct json_out *o, struct store *st)
+{
+	struct user_index_state s = {0};
+	const enum err e = transaction_read(st, user_index_state_read, &s);
+	size_t i;
+
+	json_out_open_member(o, "indexes", '[');
+	for (i = 0; e == ERR_OK && i < s.indexes->n; i++)
+		if (!s.indexes->all[i].is_compiled &&
+		    s.indexes->all[i].nfields > 0) {
+			json_out_item(o);
+			json_out_string(o, s.indexes->all[i].name);
+		}
+	json_out_close(o, ']');
+	user_indexes_release(&s.indexes);
+}
+
+static void
 print_result(
     struct request *r, const struct erase *er, const struct findings *f)
 {
@@ -264,7 +369,14 @@ print_result(
 	json_out_int_member(&o, "streams", (int64_t)er->counts.streams);
 	json_out_int_member(
 	    &o, "alreadyErased", (int64_t)er->counts.already_erased);
-	print_traces(&o, er, &f->traces);
+	if (er->fields.n > 0) {
+		print_findings(&o, "changes", &f->survey.changes);
+		print_findings(&o, "skipped", &f->survey.skipped);
+		print_findings(&o, "leftovers", &f->survey.leftovers);
+		json_out_bool_member(&o, "moreValues", f->survey.has_more);
+		print_computed_indexes(&o, r->server->store);
+	}
+	print_traces(&o, f);
 	print_partitions(&o, &f->partitions);
 	print_parked(&o, &f->parked);
 	print_senders(&o, &f->senders);
@@ -281,6 +393,8 @@ record_event(void *arg, const struct entry *e)
 {
 	struct findings *f = arg;
 
+	if (f->erase->fields.n > 0 && !field_survey_add(&f->survey, e))
+		return;
 	senders_add(&f->senders, e);
 	traces_add(&f->traces, e);
 	if (f->traces.readers.n > 0)
@@ -301,6 +415,27 @@ is_chosen(void *arg, const struct erasure_item *item)
 }
 
 static enum err
+plan_copies(struct store *st, struct findings *f)
+{
+	const struct traces *t = &f->traces;
+	size_t i;
+	enum err e = ERR_OK;
+
+	f->copies = xcalloc(t->ncopies + 1, sizeof(*f->copies));
+	for (i = 0; i < t->ncopies && e == ERR_OK; i++) {
+		f->copies[i].stream = slice_str(t->copies[i].stream);
+		f->copies[i].number = t->copies[i].number;
+		if (f->erase->fields.n > 0 &&
+		    (e = field_survey_plan_copy(
+			 &f->survey, st, &f->copies[i])) == ERR_NO_EVENT) {
+			f->copies[i].stream.n = 0;
+			e = ERR_OK;
+		}
+	}
+	return e;
+}
+
+static enum err
 erase_emitted(struct store *st, const struct findings *f)
 {
 	const struct traces *t = &f->traces;
@@ -309,8 +444,9 @@ erase_emitted(struct store *st, const struct findings *f)
 	enum err e;
 
 	for (i = 0; i < t->ncopies; i++) {
-		items[n] = item_of(&t->copies[i]);
-		n += erasure_is_allowed(&items[n]);
+		items[n] = f->copies[i];
+		n += items[n].stream.n > 0 &&
+		     erasure_is_allowed(items[n].stream, items[n].number);
 	}
 	e = erase_copies(st, f->erase, items, n);
 	free(items);
@@ -327,6 +463,8 @@ follow_up(struct store *st, struct findings *f)
 		f->traces.max_copies = TRACES_MAX_CAUSES;
 	traces_search(&f->traces);
 	partition_scan_run(&f->partitions, st, &f->traces.readers);
+	if ((e = plan_copies(st, f)) != ERR_OK)
+		return e;
 	if (er->with_copies && !er->is_dry_run &&
 	    (e = erase_emitted(st, f)) != ERR_OK)
 		return e;
@@ -347,11 +485,21 @@ run_erasure(struct request *r, struct erase er)
 	er.arg = &f;
 	if (e == ERR_OK)
 		e = senders_init(&f.senders, st);
-	if (e == ERR_OK && (e = erase_run(st, &er)) == ERR_OK &&
-	    (e = follow_up(st, &f)) == ERR_OK)
+	if (e == ERR_OK && er.fields.n > 0)
+		e = field_survey_init(&f.survey, st, &er);
+	if (e == ERR_OK && f.survey.is_futile && !er.is_dry_run &&
+	    slice_starts(er.fields, "["))
+		fail_because(r, ERR_INVALID,
+		    "None of these events has any of these fields, so nothing "
+		    "was erased. Capitals matter; a dry run says what each "
+		    "event lacks.");
+	else if (e == ERR_OK && (e = erase_run(st, &er)) == ERR_OK &&
+		 (e = follow_up(st, &f)) == ERR_OK)
 		print_result(r, &er, &f);
 	else
 		fail_erasure(r, &er, e);
+	free(f.copies);
+	field_survey_fini(&f.survey);
 	senders_fini(&f.senders);
 	parked_scan_fini(&f.parked);
 	partition_scan_fini(&f.partitions);
@@ -363,6 +511,7 @@ serve_erasure(struct request *r)
 {
 	struct erase er = {.choice = {.number = EVENT_NUMBER_NONE},
 	    .login = identity_login(r->who)};
+	struct buf lists = {0};
 	json_t *body;
 
 	if (!identity_is_admin(r->who)) {
@@ -373,10 +522,14 @@ serve_erasure(struct request *r)
 	if (!http_read_body(r, MAX_BODY) || !json_body_check(r))
 		return;
 	body = json_loadb(r->body.p, r->body.n, JSON_REJECT_DUPLICATES, NULL);
-	if (read_request(r, body, &er) &&
+	if (read_request(r, body, &er) && read_fields(r, body, &er, &lists) &&
 	    (er.is_dry_run ||
-		members_check_release(r, RELEASE_0_5, "erase events")))
+		(er.fields.n > 0
+			? members_check_release(r, RELEASE_0_6, "erase fields")
+			: members_check_release(
+			      r, RELEASE_0_5, "erase events"))))
 		run_erasure(r, er);
+	buf_fini(&lists);
 	json_decref(body);
 }
 

@@ -20,6 +20,7 @@
 #include "fcgi/service/export.h"
 #include "fcgi/service/export_audit.h"
 #include "lib/alloc.h"
+#include "store/events/field_erasure.h"
 #include "store/maintenance/export/event_line.h"
 #include "store/maintenance/export/export.h"
 #include "store/maintenance/export/numbering.h"
@@ -134,6 +135,10 @@ print_events(struct context *s)
 	struct request *r = s->request;
 	struct event_line l = {.is_lost = s->is_lost};
 	const unsigned int known = known_flags(r);
+	const unsigned int known_of_partial =
+	    slice_is(request_query(r, "fields"), "marked")
+		? known | EVENT_FIELDS_ERASED
+		: known & ~EVENT_FIELDS_ERASED;
 	const struct entry *entry = NULL;
 	char next[BUF_INT_SIZE];
 	size_t i;
@@ -143,7 +148,9 @@ print_events(struct context *s)
 		entry = page_entry(r->page, i);
 		l.stream = entry->stream;
 		l.event = entry->event;
-		l.event.flags &= known;
+		l.event.flags &= event_has_erased_fields(l.stream, &l.event)
+				     ? known_of_partial
+				     : known;
 		event_line_print(&r->reply.body, &l);
 	}
 	if (entry != NULL)

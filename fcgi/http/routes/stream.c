@@ -29,6 +29,7 @@
 #include "fcgi/service/groups.h"
 #include "lib/config/conf.h"
 #include "store/access/access.h"
+#include "store/events/field_erasure.h"
 #include "store/process/transaction.h"
 #include "store/read/source.h"
 
@@ -232,6 +233,8 @@ reply_event(struct serving *s)
 		caching_forever(r, &s->source.stream);
 	if ((entry_subject(e)->flags & EVENT_ERASED) != 0)
 		reply_header(&r->reply, "ES-IsRedacted", "True");
+	if (event_has_erased_fields(entry_subject_stream(e), entry_subject(e)))
+		reply_header(&r->reply, "ES-HasErasedFields", "True");
 	print_event(r, e);
 	if (s->source.is_own)
 		caching_store_response(r, &s->source.stream, NULL);

@@ -10,21 +10,29 @@
 #include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/events/event_record.h"
+#include "store/events/field_erasure.h"
 
-#define PREFIX_SIZE 2
-#define LOST        BACKUP_LOST_KEY
-#define ERASED      slice("\0\155", PREFIX_SIZE)
-#define LINE        slice("\0\157", PREFIX_SIZE)
-#define SHIPPED     slice("\0\161", PREFIX_SIZE)
-#define DUE_LOSS    slice("\0\163", PREFIX_SIZE)
-#define KEY_SIZE    (PREFIX_SIZE + 8)
-#define STATE_SIZE  40
-#define LINE_SIZE   48
+#define PREFIX_SIZE    2
+#define LOST           BACKUP_LOST_KEY
+#define ERASED         slice("\0\155", PREFIX_SIZE)
+#define LINE           slice("\0\157", PREFIX_SIZE)
+#define SHIPPED        slice("\0\161", PREFIX_SIZE)
+#define DUE_LOSS       slice("\0\163", PREFIX_SIZE)
+#define FIELDS         slice("\0\146", PREFIX_SIZE)
+#define FIELDS_SHIPPED slice("\0\147", PREFIX_SIZE)
+#define KEY_SIZE       (PREFIX_SIZE + 8)
+#define STATE_SIZE     40
+#define LINE_SIZE      48
 
 /* A reader that was at the end right after a jump may hold one of its last. */
 #define REFUSED_AFTER_LOST (BACKUP_JUMP - 16)
 
-#define MAX_LISTED_BYTES ((size_t)8192 * BACKUP_ERASURE_SIZE)
+#define ID_SIZE     sizeof(struct guid)
+#define FIELDS_HEAD (ID_SIZE + 8) /* of a row */
+#define RECORD_SIZE (8 + ID_SIZE)
+#define HAS_FIELDS  (UINT64_C(1) << 63)
+
+#define MAX_LISTED_BYTES (8192 * RECORD_SIZE)
 
 static struct slice
 make_key(unsigned char raw[KEY_SIZE], struct slice prefix, uint64_t position)
@@ -124,22 +132,124 @@ backup_state_fork(struct backup_state *s, enum backup_origin origin)
 	s->origin = origin;
 }
 
+/* The row may be absent. */
+static enum err
+delete_row(struct txn *tx, struct slice prefix, uint64_t position)
+{
+	unsigned char key[KEY_SIZE];
+	const enum err e =
+	    tbl_delete(tx, TABLE_INDEXES, make_key(key, prefix, position));
+
+	return e == ERR_NO_EVENT || e == ERR_UNAVAILABLE ? ERR_OK : e;
+}
+
 enum err
 tbl_backup_add_erasure(struct txn *tx, const struct event *ev)
 {
 	unsigned char key[KEY_SIZE];
 	struct backup_state s;
-	const enum err e = tbl_backup_get(tx, &s);
+	enum err e;
 
-	if (e != ERR_OK || s.store == 0)
+	if ((e = delete_row(tx, FIELDS, ev->position)) != ERR_OK ||
+	    (e = delete_row(tx, FIELDS_SHIPPED, ev->position)) != ERR_OK ||
+	    (e = tbl_backup_get(tx, &s)) != ERR_OK || s.store == 0)
 		return e;
 	return tbl_put(tx, TABLE_INDEXES, make_key(key, ERASED, ev->position),
 	    slice(&ev->id, sizeof(ev->id)));
 }
 
+/* Replace the contents of a buf by a row.  ERR_NO_EVENT: there is none. */
+static enum err
+copy_row(struct txn *tx, struct slice prefix, uint64_t position, struct buf *b)
+{
+	unsigned char key[KEY_SIZE];
+	struct tbl_value v = {.n = 256};
+	enum err e;
+
+	buf_reset(b);
+	do {
+		if ((v.value = buf_room(b, v.size = v.n)) == NULL)
+			return buf_error(b);
+		e = tbl_get_any(
+		    tx, TABLE_INDEXES, make_key(key, prefix, position), &v);
+	} while (e == ERR_TOO_LARGE);
+	b->n = e == ERR_OK ? v.n : 0;
+	return e;
+}
+
+static enum err
+copy_fields_row(struct txn *tx, uint64_t position, struct buf *row)
+{
+	enum err e = copy_row(tx, FIELDS, position, row);
+
+	if (e == ERR_NO_EVENT)
+		e = copy_row(tx, FIELDS_SHIPPED, position, row);
+	return e == ERR_OK && row->n <= FIELDS_HEAD ? ERR_CORRUPT : e;
+}
+
+enum err
+tbl_backup_add_fields(
+    struct txn *tx, const struct event *ev, struct slice list, uint64_t end)
+{
+	unsigned char key[KEY_SIZE], raw[8];
+	struct buf row = {0}, all = {0};
+	enum err e = copy_fields_row(tx, ev->position, &row);
+
+	if (e == ERR_OK && memcmp(row.p, &ev->id, ID_SIZE) == 0)
+		buf_add_slice(&all, slice_from(buf_slice(&row), FIELDS_HEAD));
+	field_list_merge(&all, list);
+	be_put64(raw, end);
+	buf_reset(&row);
+	buf_add(&row, &ev->id, ID_SIZE);
+	buf_add(&row, raw, sizeof(raw));
+	buf_add_slice(&row, buf_slice(&all));
+	buf_fini_part(&all, &row);
+	if ((e == ERR_OK || e == ERR_NO_EVENT) &&
+	    (e = buf_error(&row)) == ERR_OK)
+		e = tbl_put(tx, TABLE_INDEXES,
+		    make_key(key, FIELDS, ev->position), buf_slice(&row));
+	buf_fini(&row);
+	return e == ERR_OK ? delete_row(tx, FIELDS_SHIPPED, ev->position) : e;
+}
+
+enum err
+tbl_backup_fields_end(struct txn *tx, uint64_t position, uint64_t *end)
+{
+	struct buf row = {0};
+	const enum err e = copy_fields_row(tx, position, &row);
+
+	if (e == ERR_OK)
+		*end = be_get64((const unsigned char *)row.p + ID_SIZE);
+	buf_fini(&row);
+	return e;
+}
+
+bool
+backup_erasure_next(struct slice *records, struct backup_erasure *out)
+{
+	const unsigned char *p = (const unsigned char *)records->p;
+	size_t size = RECORD_SIZE;
+
+	if (records->n < size)
+		return false;
+	*out = (struct backup_erasure){.position = be_get64(p) & ~HAS_FIELDS};
+	memcpy(&out->id, p + 8, ID_SIZE);
+	if ((be_get64(p) & HAS_FIELDS) != 0) {
+		if (records->n < 2 * RECORD_SIZE)
+			return false;
+		out->fields = slice(p + size + 4, be_get32(p + size));
+		size = roundup(size + 4 + out->fields.n, RECORD_SIZE);
+		if (out->fields.n == 0 || size > records->n)
+			return false;
+	}
+	*records = slice_from(*records, size);
+	return true;
+}
+
 struct listing {
 	struct slice prefix;
 	struct buf *records;
+	size_t enough; /* bytes */
 };
 
 /* A tbl_scan_f. */
@@ -147,97 +257,116 @@ static enum err
 list_erasure(void *arg, struct slice key, struct slice value)
 {
 	const struct listing *l = arg;
+	const bool has_fields = value.n > FIELDS_HEAD;
+	unsigned char raw[8];
 
-	if (!slice_begins(key, l->prefix) || l->records->n == MAX_LISTED_BYTES)
+	if (!slice_begins(key, l->prefix) || l->records->n >= l->enough)
 		return ERR_NO_EVENT;
-	if (key.n != KEY_SIZE || value.n != sizeof(struct guid))
+	if (key.n != KEY_SIZE || (value.n != ID_SIZE && !has_fields))
 		return ERR_CORRUPT;
-	buf_add_slice(l->records, slice_from(key, PREFIX_SIZE));
-	buf_add_slice(l->records, value);
+	be_put64(raw, be_get64((const unsigned char *)key.p + PREFIX_SIZE) |
+			  (has_fields ? HAS_FIELDS : 0));
+	buf_add(l->records, raw, sizeof(raw));
+	buf_add(l->records, value.p, ID_SIZE);
+	if (has_fields) {
+		be_put32(raw, (uint32_t)(value.n - FIELDS_HEAD));
+		buf_add(l->records, raw, 4);
+		buf_add_slice(l->records, slice_from(value, FIELDS_HEAD));
+	}
+	while (l->records->n % RECORD_SIZE != 0 && !buf_failed(l->records))
+		buf_add_char(l->records, '\0');
 	return buf_error(l->records);
 }
 
-static enum err
-list_erasures(struct txn *tx, struct slice prefix, struct buf *records)
+static struct slice
+prefix_of(bool has_fields, bool is_shipped)
 {
-	buf_reset(records);
-	return tbl_scan(tx, &(struct tbl_scan){.table = TABLE_INDEXES,
-				.from = prefix,
-				.each = list_erasure,
-				.arg = &(struct listing){prefix, records}});
+	if (has_fields)
+		return is_shipped ? FIELDS_SHIPPED : FIELDS;
+	return is_shipped ? SHIPPED : ERASED;
+}
+
+static enum err
+add_erasures(struct txn *tx, bool are_shipped, struct listing l)
+{
+	struct tbl_scan scan = {
+	    .table = TABLE_INDEXES, .each = list_erasure, .arg = &l};
+	enum err e;
+
+	scan.from = l.prefix = prefix_of(false, are_shipped);
+	e = tbl_scan(tx, &scan);
+	scan.from = l.prefix = prefix_of(true, are_shipped);
+	return e == ERR_OK ? tbl_scan(tx, &scan) : e;
 }
 
 enum err
 tbl_backup_list_erasures(struct txn *tx, void *records)
 {
-	return list_erasures(tx, ERASED, records);
+	buf_reset(records);
+	return add_erasures(tx, false,
+	    (struct listing){.records = records, .enough = MAX_LISTED_BYTES});
 }
 
-/* A tbl_scan_f. */
-static enum err
-add_erased_id(void *arg, struct slice key, struct slice value)
-{
-	const struct listing *l = arg;
-
-	if (!slice_begins(key, l->prefix))
-		return ERR_NO_EVENT;
-	if (value.n != sizeof(struct guid))
-		return ERR_CORRUPT;
-	buf_add_slice(l->records, value);
-	return buf_error(l->records);
-}
-
+/* In this order, no row that is being shipped is missed. */
 enum err
-tbl_backup_add_erased_ids(struct txn *tx, void *ids)
+tbl_backup_all_erasures(struct txn *tx, void *records)
 {
-	struct listing l = {ERASED, ids};
-	struct tbl_scan scan = {.table = TABLE_INDEXES,
-	    .from = ERASED,
-	    .each = add_erased_id,
-	    .arg = &l};
-	const enum err e = tbl_scan(tx, &scan);
-
-	scan.from = l.prefix = SHIPPED;
-	return e == ERR_OK ? tbl_scan(tx, &scan) : e;
-}
-
-static enum err
-move_erasures(
-    struct txn *tx, struct slice records, struct slice from, struct slice to)
-{
-	unsigned char key[KEY_SIZE];
-	uint64_t position;
+	const struct listing l = {.records = records, .enough = SIZE_MAX};
 	enum err e;
 
-	for (; records.n > 0;
-	     records = slice_from(records, BACKUP_ERASURE_SIZE)) {
-		position = be_get64((const unsigned char *)records.p);
-		e = tbl_delete(
-		    tx, TABLE_INDEXES, make_key(key, from, position));
-		if (e == ERR_OK)
-			e = tbl_put(tx, TABLE_INDEXES,
-			    make_key(key, to, position),
-			    slice(records.p + 8, sizeof(struct guid)));
-		if (e != ERR_OK && e != ERR_NO_EVENT)
-			return e;
-	}
-	return ERR_OK;
+	buf_reset(records);
+	e = add_erasures(tx, false, l);
+	return e == ERR_OK ? add_erasures(tx, true, l) : e;
+}
+
+/* An event that has lost more fields since it was listed keeps its row. */
+static enum err
+move_erasure(struct txn *tx, const struct backup_erasure *x, bool to_shipped,
+    struct buf *row)
+{
+	const bool has_fields = x->fields.n > 0;
+	const struct slice from = prefix_of(has_fields, !to_shipped),
+			   to = prefix_of(has_fields, to_shipped);
+	unsigned char key[KEY_SIZE];
+	enum err e = copy_row(tx, from, x->position, row);
+
+	if (e != ERR_OK ||
+	    !slice_eq(slice_from(buf_slice(row), MIN(row->n, FIELDS_HEAD)),
+		x->fields))
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	e = tbl_put(
+	    tx, TABLE_INDEXES, make_key(key, to, x->position), buf_slice(row));
+	return e == ERR_OK ? delete_row(tx, from, x->position) : e;
+}
+
+static enum err
+move_erasures(struct txn *tx, struct slice records, bool to_shipped)
+{
+	struct backup_erasure x;
+	struct buf row = {0};
+	enum err e = ERR_OK;
+
+	while (e == ERR_OK && backup_erasure_next(&records, &x))
+		e = move_erasure(tx, &x, to_shipped, &row);
+	buf_fini(&row);
+	return e;
 }
 
 enum err
 tbl_backup_retire_erasures(struct txn *tx, void *records)
 {
-	return move_erasures(tx, buf_slice(records), ERASED, SHIPPED);
+	return move_erasures(tx, buf_slice(records), true);
 }
 
 enum err
 tbl_backup_renew_erasures(struct txn *tx, void *records)
 {
-	const enum err e = list_erasures(tx, SHIPPED, records);
+	enum err e;
 
-	return e == ERR_OK
-		   ? move_erasures(tx, buf_slice(records), SHIPPED, ERASED)
-		   : e;
+	buf_reset(records);
+	e = add_erasures(tx, true,
+	    (struct listing){.records = records, .enough = MAX_LISTED_BYTES});
+	return e == ERR_OK ? move_erasures(tx, buf_slice(records), false) : e;
 }
 
 enum err

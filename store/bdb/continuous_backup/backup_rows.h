@@ -7,6 +7,8 @@
  *   NUL | 111                 the others, which 0.5 does not know
  *   NUL | 109 | position 8    an erased event's id 16, until that is shipped
  *   NUL | 113 | position 8    the same afterwards, for a backup at another URL
+ *   NUL | 102 | position 8    id 16 | where $all ended 8 | list of erased
+ *   NUL | 103 | position 8    fields; likewise, but also without a backup
  *   NUL | 108 | end 8         first 8 of the positions that a restore has lost
  *   NUL | 115                 how many 8 it has lost from a move's floor on
  *
@@ -17,6 +19,7 @@
 
 #include <stdint.h>
 
+#include "lib/guid.h"
 #include "store/bdb/segments/segment_file.h"
 #include "store/bdb/txn.h"
 
@@ -74,11 +77,34 @@ void backup_state_fork(struct backup_state *, enum backup_origin);
 enum err tbl_backup_add_erasure(struct txn *, const struct event *);
 
 /*
- * Each is a txn_body_f for a buf of records: position 8 | event id 16.  The
- * first replaces its contents by some of them; the second marks those as
- * shipped.
+ * Record that an event has lost the fields of a list, after any that it had
+ * lost before.  end is the next event's position.  Erasing all of the event
+ * removes the record.  ERR_TOO_LARGE: see field_list_merge().
  */
-#define BACKUP_ERASURE_SIZE 24
+enum err tbl_backup_add_fields(
+    struct txn *, const struct event *, struct slice list, uint64_t end);
+
+/* That end, of its last erasure of fields.  ERR_NO_EVENT: none is recorded. */
+enum err tbl_backup_fields_end(struct txn *, uint64_t position, uint64_t *end);
+
+/*
+ * A record is position 8 | event id 16.  For an erasure of fields, the position
+ * has its top bit set, and length 4 | list follow, padded to a multiple of 24
+ * bytes.  So 0.5 finds only events that it does not have.
+ */
+struct backup_erasure {
+	uint64_t position;
+	struct guid id;
+	struct slice fields; /* a list, borrowed; empty: all is erased */
+};
+
+/* Consume the first of some records.  False: there is no whole one. */
+bool backup_erasure_next(struct slice *records, struct backup_erasure *);
+
+/*
+ * Each is a txn_body_f for a buf of records.  The first replaces its contents
+ * by some of them; the second marks those as shipped.
+ */
 enum err tbl_backup_list_erasures(struct txn *, void *records);
 enum err tbl_backup_retire_erasures(struct txn *, void *records);
 
@@ -88,8 +114,8 @@ enum err tbl_backup_retire_erasures(struct txn *, void *records);
  */
 enum err tbl_backup_renew_erasures(struct txn *, void *records);
 
-/* A txn_body_f: add the event ids of all, shipped or not, to a buf. */
-enum err tbl_backup_add_erased_ids(struct txn *, void *ids);
+/* A txn_body_f: replace a buf's contents by all records, shipped or not. */
+enum err tbl_backup_all_erasures(struct txn *, void *records);
 
 /* After a restore, the next event is at least so far beyond the lost ones. */
 #define BACKUP_JUMP (UINT64_C(1) << 32)

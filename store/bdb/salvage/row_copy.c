@@ -21,6 +21,8 @@ static const struct {
     {TABLE_COUNTERS, ROW_OWN_STATE, PREFIX("indexes")},
     {TABLE_COUNTERS, ROW_OWN_STATE, PREFIX("switch")},
     {TABLE_COUNTERS, ROW_LOCAL, PREFIX("")},
+    {TABLE_INDEXES, ROW_OWN_STATE, PREFIX("\0\146")}, /* backup_rows.h */
+    {TABLE_INDEXES, ROW_OWN_STATE, PREFIX("\0\147")},
     {TABLE_INDEXES, ROW_OWN_STATE, PREFIX("\0\150")}, /* switchover.h */
     {TABLE_INDEXES, ROW_OWN_STATE, PREFIX("\0\152")}, /* backup_rows.h */
     {TABLE_INDEXES, ROW_OWN_STATE, PREFIX("\0\153")}, /* commit_mark.h */

@@ -20,6 +20,7 @@
 #include "store/events/block.h"
 #include "store/events/derived_name.h"
 #include "store/events/event_record.h"
+#include "store/events/field_erasure.h"
 #include "store/events/link_format.h"
 #include "store/events/name.h"
 
@@ -284,6 +285,7 @@ is_resident(const struct block_record *r)
 
 	if (event_decode(&ev, r->event) == ERR_OK &&
 	    ((ev.flags & (EVENT_ERASED | EVENT_LOST)) != 0 ||
+		event_has_erased_fields(stream, &ev) ||
 		(derived_name_is_result(stream) &&
 		    slice_is(ev.type, "$ProjectionUpdated"))))
 		return true;

@@ -7,6 +7,7 @@
 #include "lib/clock.h"
 #include "lib/json/string.h"
 #include "lib/logging/log.h"
+#include "store/events/field_erasure.h"
 #include "store/events/link_format.h"
 #include "store/events/page.h"
 #include "store/groups/group.h"
@@ -138,6 +139,14 @@ write_link(struct open_group *g, const struct event *ev)
 	return e;
 }
 
+static bool
+has_lost_data(const struct entry *e)
+{
+	return (entry_subject(e)->flags & EVENT_ERASED) != 0 ||
+	       event_has_erased_fields(
+		   entry_subject_stream(e), entry_subject(e));
+}
+
 enum err
 parked_add(struct open_group *g, const struct message *m, struct slice reason)
 {
@@ -150,8 +159,7 @@ parked_add(struct open_group *g, const struct message *m, struct slice reason)
 		guid_random(&ev.id);
 		print_link(&link, page_entry(pg, 0));
 		/* It may have been erased since the consumer got it. */
-		if ((entry_subject(page_entry(pg, 0))->flags & EVENT_ERASED) !=
-		    0)
+		if (has_lost_data(page_entry(pg, 0)))
 			reason = slice_str(ERASURE_REASON);
 		print_reason(&why, m, reason);
 		ev.data = buf_slice(&link);

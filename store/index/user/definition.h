@@ -44,6 +44,7 @@ struct user_index {
 
 	/* What registry.h adds. */
 	uint64_t id; /* of its rule in the table: even, unlike that of a tag */
+	uint64_t created; /* the position of that event, which begins a fill */
 	bool is_started;
 	/*
 	 * Its author was no administrator.  Computed functions can remember one

@@ -2,6 +2,7 @@
 
 #include <sys/param.h>
 
+#include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/tables/all.h"
 #include "store/index/user/lookup.h"
 #include "store/read/source.h"
@@ -274,4 +275,31 @@ index_lookup_next(
 	if (e != ERR_NO_EVENT)
 		return e;
 	return (is_back ? next_indexed : next_unindexed)(l, row, cost, max);
+}
+
+/* ERR_NO_EVENT: it has lost fields since the index began to be filled. */
+static enum err
+check_unchanged(const struct index_lookup *l, const struct event *ev)
+{
+	uint64_t end;
+	const enum err e = tbl_backup_fields_end(l->tx, ev->position, &end);
+
+	if (e == ERR_OK)
+		return l->index->created < end ? ERR_NO_EVENT : ERR_OK;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+index_lookup_confirm(
+    struct txn *tx, struct slice asked, const struct indexing_event *ie)
+{
+	struct index_lookup l;
+	enum err e = index_lookup_open(&l, tx, asked);
+
+	if (e == ERR_OK && l.index->is_compiled)
+		e = match_event(&l, ie);
+	else if (e == ERR_OK && slice_find(asked, ':') < asked.n)
+		e = check_unchanged(&l, ie->event);
+	index_lookup_close(&l);
+	return e;
 }

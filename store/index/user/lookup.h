@@ -50,4 +50,13 @@ void index_lookup_begin(struct index_lookup *, const struct query_range *);
 enum err index_lookup_next(
     struct index_lookup *, struct all_row *, size_t *cost, size_t max);
 
+/*
+ * Whether a lookup still finds an event that has lost fields since it got its
+ * entries.  ERR_NO_EVENT: it does not.  A computed index cannot tell, so it
+ * finds the event by no value until it is filled anew.  Else as
+ * index_lookup_open().
+ */
+enum err index_lookup_confirm(
+    struct txn *, struct slice name_and_values, const struct indexing_event *);
+
 #endif

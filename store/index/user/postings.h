@@ -5,7 +5,7 @@
  * and one for each value of each field.  Only their digests are ever written.
  *
  * An erasure leaves the entries, since only the projector could find those of a
- * computed index.  Readers skip them.
+ * computed index.  Readers skip them: see index_lookup_confirm().
  */
 #ifndef STORE_INDEX_USER_POSTINGS_H
 #define STORE_INDEX_USER_POSTINGS_H

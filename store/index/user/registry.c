@@ -95,6 +95,7 @@ add_index(struct user_indexes *u, const struct event *ev, json_t *data)
 		return;
 	}
 	x.id = make_id(ev);
+	x.created = ev->position;
 	x.is_restricted = object_flag(data, "restricted");
 	x.has_external_roles = object_flag(data, "externalRoles");
 	u->all[u->n++] = x;

@@ -2,13 +2,10 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <string.h>
 #include <sys/param.h>
 
-#include "lib/be.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/continuous_backup/packed_rows.h"
-#include "store/bdb/segments/event_log.h"
 #include "store/bdb/write_set.h"
 #include "store/events/page.h"
 #include "store/index/indexing.h"
@@ -110,7 +107,7 @@ replay_commits(struct replay *r)
 
 struct eraser {
 	struct replay *replay;
-	const unsigned char *record;
+	struct backup_erasure record;
 	struct rows rows;
 	struct page *page;
 	uint64_t next; /* the first list that is not applied yet */
@@ -129,26 +126,11 @@ name_erasures(void *arg, uint64_t index, char key[REPOSITORY_KEY_SIZE])
 static enum err
 erase_recorded(struct txn *tx, void *arg)
 {
-	char name[STREAM_MAX_META_NAME];
 	struct eraser *er = arg;
-	struct block_record r;
-	struct target t;
-	struct event ev;
 	enum err e;
 
 	if ((e = rows_begin(&er->rows, tx)) != ERR_OK ||
-	    (e = event_log_get(tx, be_get64(er->record), &r)) != ERR_OK ||
-	    (e = event_decode(&ev, r.event)) != ERR_OK)
-		return e;
-	if (memcmp(&ev.id, er->record + 8, sizeof(ev.id)) != 0 ||
-	    r.stream.n > sizeof(name) ||
-	    !erasure_is_allowed(&(struct erasure_item){r.stream, r.number}))
-		return ERR_NO_EVENT;
-	memcpy(name, r.stream.p, r.stream.n);
-	if ((e = target_load(tx, &t, slice(name, r.stream.n))) != ERR_OK ||
-	    (e = erasure_erase_event(&er->rows, &t, r.number, er->page)) !=
-		ERR_OK ||
-	    (e = rows_save(&er->rows, &t)) != ERR_OK)
+	    (e = erasure_repeat(&er->rows, &er->record, er->page)) != ERR_OK)
 		return e;
 	return rows_end(&er->rows);
 }
@@ -159,9 +141,7 @@ apply_erasures(void *arg, uint64_t index, struct slice records)
 	struct eraser *er = arg;
 	enum err e;
 
-	for (; records.n >= BACKUP_ERASURE_SIZE;
-	     records = slice_from(records, BACKUP_ERASURE_SIZE)) {
-		er->record = (const unsigned char *)records.p;
+	while (backup_erasure_next(&records, &er->record)) {
 		e = txn_run_once(
 		    er->replay->env, TXN_WRITE_LOCAL, erase_recorded, er);
 		/* Its segment is lost, but a repair may find it elsewhere. */

@@ -3,10 +3,8 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "lib/alloc.h"
-#include "lib/be.h"
 #include "lib/buf.h"
 #include "lib/identity.h"
 #include "lib/json/json.h"
@@ -16,6 +14,7 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/derived_name.h"
+#include "store/events/field_erasure.h"
 #include "store/events/page.h"
 #include "store/events/tag.h"
 #include "store/index/cursor.h"
@@ -51,6 +50,7 @@ struct progress {
 	struct erasure next;        /* what the next change erases */
 	struct erase_counts counts; /* with that change */
 	struct buf streams;         /* a bit for each id that was counted */
+	struct field_erasure trial;
 	bool has_started;
 	uint64_t end; /* the position after the last change */
 };
@@ -194,24 +194,42 @@ count_stream(struct progress *p, uint64_t id)
 }
 
 static void
+plan_item(struct progress *p, struct erasure_item item, uint64_t stream_id,
+    size_t bytes)
+{
+	p->next.items[p->next.n++] = item;
+	p->counts.events++;
+	p->counts.bytes += bytes;
+	count_stream(p, stream_id);
+}
+
+static enum err
 plan_event(struct progress *p, const struct entry *entry, uint64_t stream_id)
 {
-	const struct erasure_item item = {entry->stream, entry->event.number};
+	const struct slice fields = p->request->fields;
 	const struct event *ev = &entry->event;
+	const struct erasure_item item = {
+	    entry->stream, ev->number, field_list_for(fields, ev->type)};
 	struct event after = *ev;
+	enum err e = ERR_OK;
 
-	if (!erasure_is_allowed(&item))
-		return;
+	if (!erasure_is_allowed(item.stream, item.number))
+		return ERR_OK;
 	p->request->each(p->request->arg, entry);
 	if (erasure_is_done(entry->stream, ev)) {
 		p->counts.already_erased++;
-		return;
+	} else if (fields.n == 0) {
+		erasure_blank(entry->stream, &after);
+		plan_item(p, item, stream_id,
+		    ev->data.n - after.data.n + ev->metadata.n);
+	} else if ((e = field_erasure_apply(&p->trial, fields, &after)) ==
+		       ERR_OK &&
+		   p->trial.has_changed) {
+		plan_item(p, item, stream_id, p->trial.bytes);
+	} else {
+		p->counts.already_erased += p->trial.found > 0;
 	}
-	erasure_blank(entry->stream, &after);
-	p->next.items[p->next.n++] = item;
-	p->counts.events++;
-	p->counts.bytes += ev->data.n - after.data.n + ev->metadata.n;
-	count_stream(p, stream_id);
+	return e;
 }
 
 static enum err
@@ -224,10 +242,10 @@ plan_change(struct progress *p)
 		return e;
 	p->scan.from = p->scan.next;
 	p->next.n = 0;
-	for (i = 0; i < page_count(p->scan.page); i++)
-		plan_event(
+	for (i = 0; i < page_count(p->scan.page) && e == ERR_OK; i++)
+		e = plan_event(
 		    p, page_entry(p->scan.page, i), p->scan.stream_ids[i]);
-	return buf_error(&p->streams);
+	return e == ERR_OK ? buf_error(&p->streams) : e;
 }
 
 static void
@@ -235,6 +253,15 @@ add_text(struct buf *b, const char *name, struct slice text)
 {
 	buf_printf(b, ",\"%s\":", name);
 	json_quote(b, text);
+}
+
+static void
+add_fields(struct buf *b, struct slice fields)
+{
+	if (fields.n == 0)
+		return;
+	buf_add_str(b, ",\"fields\":");
+	buf_add_slice(b, fields);
 }
 
 /*
@@ -256,6 +283,7 @@ print_record(struct buf *b, const struct progress *p)
 		add_text(b, "tagKey", tag_key(c->tag));
 	if (c->number != EVENT_NUMBER_NONE)
 		buf_printf(b, ",\"number\":%" PRId64, c->number);
+	add_fields(b, p->request->fields);
 	if (p->request->reason.n > 0)
 		add_text(b, "reason", p->request->reason);
 	if (p->scan.is_done)
@@ -368,10 +396,20 @@ erase_run(struct store *st, struct erase *request)
 		e = erase_next(p);
 	if (e == ERR_OK)
 		e = transaction_await_end(st, p->end);
+	request->has_scavenged = p->scan.has_scavenged;
 	page_free(&p->scan.page);
+	field_erasure_fini(&p->trial);
 	buf_fini(&p->streams);
 	free(p);
 	return e;
+}
+
+/* Whether the next change can take an item: its record names one list. */
+static bool
+has_room_for(const struct progress *p, struct slice fields)
+{
+	return p->next.n == 0 || (p->next.n < COPIES_AT_ONCE &&
+				     slice_eq(p->next.items[0].fields, fields));
 }
 
 static enum err
@@ -382,6 +420,7 @@ submit_items(struct progress *p, const char *type, const struct erase *request)
 
 	buf_printf(&data, "{\"erasureId\":\"%s\"", request->id);
 	add_text(&data, "user", request->login);
+	add_fields(&data, p->next.items[0].fields);
 	buf_printf(&data, ",\"events\":%zu}", p->next.n);
 	e = submit_erasure(p, type, &data);
 	buf_fini(&data);
@@ -453,7 +492,7 @@ erase_copies(struct store *st, const struct erase *request,
 	/* Newest first: only a copy that is still whole leads to its copies. */
 	for (i = n; i > 0 && e == ERR_OK; i--) {
 		p->next.items[p->next.n++] = items[i - 1];
-		if (i == 1 || p->next.n == COPIES_AT_ONCE)
+		if (i == 1 || !has_room_for(p, items[i - 2].fields))
 			e = submit_items(p, "$CopiesErased", request);
 	}
 	if (e == ERR_OK)
@@ -466,7 +505,9 @@ erase_copies(struct store *st, const struct erase *request,
 }
 
 struct lookup {
-	struct slice record;
+	struct slice records; /* that are left */
+	struct backup_erasure record;
+	struct field_erasure trial;
 	struct page *names;
 	struct erasure_item item; /* the result */
 };
@@ -476,17 +517,21 @@ static enum err
 find_listed(struct txn *tx, void *arg)
 {
 	struct lookup *l = arg;
-	const unsigned char *record = (const unsigned char *)l->record.p;
 	struct block_record r;
 	struct event ev;
 	enum err e;
 
-	if ((e = event_log_get(tx, be_get64(record), &r)) != ERR_OK ||
+	if ((e = event_log_get(tx, l->record.position, &r)) != ERR_OK ||
 	    (e = event_decode(&ev, r.event)) != ERR_OK)
 		return e;
-	l->item = (struct erasure_item){r.stream, r.number};
-	if (memcmp(&ev.id, record + 8, sizeof(ev.id)) != 0 ||
-	    !erasure_is_allowed(&l->item) || erasure_is_done(r.stream, &ev))
+	l->item = (struct erasure_item){r.stream, r.number, l->record.fields};
+	if (guid_cmp(&ev.id, &l->record.id) != 0 ||
+	    !erasure_is_allowed(r.stream, r.number) ||
+	    erasure_is_done(r.stream, &ev))
+		return ERR_NO_EVENT;
+	if ((e = field_erasure_apply(&l->trial, l->item.fields, &ev)) != ERR_OK)
+		return e;
+	if (l->item.fields.n > 0 && !l->trial.has_changed)
 		return ERR_NO_EVENT;
 	return page_copy(l->names, r.stream, &l->item.stream);
 }
@@ -495,11 +540,13 @@ find_listed(struct txn *tx, void *arg)
 static enum err
 plan_listed(struct progress *p, struct lookup *l)
 {
+	struct slice rest = l->records;
 	enum err e;
 
 	page_reset(l->names);
-	for (; l->record.n >= BACKUP_ERASURE_SIZE && p->next.n < COPIES_AT_ONCE;
-	     l->record = slice_from(l->record, BACKUP_ERASURE_SIZE))
+	for (; backup_erasure_next(&rest, &l->record) &&
+	       has_room_for(p, l->record.fields);
+	     l->records = rest)
 		if ((e = transaction_read(p->store, find_listed, l)) == ERR_OK)
 			p->next.items[p->next.n++] = l->item;
 		else if (e != ERR_NO_EVENT)
@@ -511,7 +558,7 @@ enum err
 erase_listed(struct store *st, struct slice records, uint64_t *n)
 {
 	struct progress *p = xcalloc(1, sizeof(*p));
-	struct lookup l = {.record = records, .names = page_new()};
+	struct lookup l = {.records = records, .names = page_new()};
 	struct erase request = {.login = slice_str("")};
 	struct guid id;
 	enum err e = ERR_OK;
@@ -525,6 +572,7 @@ erase_listed(struct store *st, struct slice records, uint64_t *n)
 		e = submit_items(p, "$ErasureInherited", &request);
 	}
 	page_free(&l.names);
+	field_erasure_fini(&l.trial);
 	free(p);
 	return e;
 }

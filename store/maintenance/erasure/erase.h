@@ -1,6 +1,8 @@
 /*
  * erase - erasing one event, those of a stream, or those with a tag.
  *
+ * They lose all their data and metadata, or only some fields.
+ *
  * It works on any node: it reads there, and submits small changes to the master
  * (store/write/erasure.h).  Events that are appended meanwhile stay.
  *
@@ -37,8 +39,8 @@ struct erasure_choice {
 /* Two erasures that run at the same time may both count an event. */
 struct erase_counts {
 	uint64_t events, streams;
-	uint64_t bytes; /* of data and metadata */
-	uint64_t already_erased;
+	uint64_t bytes;          /* of data and metadata */
+	uint64_t already_erased; /* but none that lacks all of the fields */
 };
 
 /* Is shown each chosen event as it was, also one that was erased already. */
@@ -46,13 +48,15 @@ typedef void erase_each_f(void *arg, const struct entry *);
 
 struct erase {
 	struct erasure_choice choice; /* see erasure_is_allowed() */
-	struct slice login, reason;   /* for the record; may be empty */
+	struct slice fields;        /* of field_erasure.h; empty: everything */
+	struct slice login, reason; /* for the record; may be empty */
 	bool is_dry_run;
 	bool with_copies; /* what projections wrote is to be erased too */
 	erase_each_f *each;
 	void *arg;
 	char id[GUID_TEXT_LEN + 1]; /* out: of its records */
 	struct erase_counts counts; /* out; after a failure, up to there */
+	bool has_scavenged; /* out: some of a stream's chosen events are gone */
 };
 
 /*
@@ -62,7 +66,7 @@ struct erase {
  * ERR_NO_STREAM, ERR_NO_EVENT: the stream has never had any event, or none with
  * this number.  ERR_BEHIND: the index of the tag is not complete.
  * ERR_DELETED: $erasures is deleted for good.  Else as transaction_read(),
- * submit_catch_up() and submit_change().
+ * field_erasure_apply(), submit_catch_up() and submit_change().
  */
 enum err erase_run(struct store *, struct erase *);
 

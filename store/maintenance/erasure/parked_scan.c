@@ -7,6 +7,7 @@
 #include "store/bdb/tables/indexes.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/derived_name.h"
+#include "store/events/field_erasure.h"
 #include "store/events/link_format.h"
 #include "store/index/settings.h"
 #include "store/maintenance/erasure/parked_scan.h"
@@ -82,7 +83,10 @@ follow_link(struct txn *tx, const struct progress *p, struct event *ev)
 	if ((e = tbl_streams_get(tx, at.stream, &record)) != ERR_OK ||
 	    (e = tbl_events_get(tx, p->page, record.id, ev)) != ERR_OK)
 		return e;
-	return (ev->flags & EVENT_ERASED) != 0 ? ERR_DELETED : ERR_OK;
+	return (ev->flags & EVENT_ERASED) != 0 ||
+		       event_has_erased_fields(at.stream, ev)
+		   ? ERR_DELETED
+		   : ERR_OK;
 }
 
 static enum err

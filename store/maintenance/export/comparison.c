@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include "store/events/field_erasure.h"
 #include "store/maintenance/export/comparison.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
@@ -56,11 +57,24 @@ find_counterpart(
 }
 
 static bool
-has_same_content(const struct event *a, const struct event *b)
+has_same_content(
+    struct slice stream, const struct event *a, const struct event *b)
 {
 	return slice_eq(a->type, b->type) &&
 	       (((a->flags | b->flags) & EVENT_ERASED) != 0 ||
+		   event_has_erased_fields(stream, a) ||
+		   event_has_erased_fields(stream, b) ||
 		   slice_eq(a->data, b->data));
+}
+
+static bool
+has_lost_more(struct slice stream, const struct event *a, const struct event *b)
+{
+	return (b->flags & EVENT_ERASED) == 0 &&
+	       ((a->flags & EVENT_ERASED) != 0 ||
+		   (event_has_erased_fields(stream, a) &&
+		       !(slice_eq(a->data, b->data) &&
+			   slice_eq(a->metadata, b->metadata))));
 }
 
 static enum err
@@ -96,13 +110,13 @@ comparison_look_up(struct txn *tx, const struct event_line *l,
 			       e == ERR_NO_EVENT
 			   ? ERR_OK
 			   : e;
-	if (!has_same_content(&c.event, ev)) {
+	if (!has_same_content(l->stream, &c.event, ev)) {
 		out->presence = PRESENCE_MISSING;
 		return ERR_OK;
 	}
 	out->is_in_place =
 	    c.event.position == ev->position && c.event.created == ev->created;
-	if ((c.event.flags & ~ev->flags & EVENT_ERASED) == 0)
+	if (!has_lost_more(l->stream, &c.event, ev))
 		return check_visibility(&c, l->stream, &out->presence);
 	out->presence = PRESENCE_ERASED;
 	return ERR_OK;

@@ -10,6 +10,7 @@
 #include "lib/json/string.h"
 #include "lib/json/syntax_error.h"
 #include "lib/logging/log.h"
+#include "store/events/field_erasure.h"
 #include "store/events/link_format.h"
 #include "store/events/name.h"
 #include "store/maintenance/export/event_line.h"
@@ -101,8 +102,9 @@ print_bytes(struct buf *b, const char *name, struct slice bytes)
 }
 
 static void
-print_event(struct buf *b, const struct event *ev, bool is_lost)
+print_event(struct buf *b, const struct event_line *l)
 {
+	const struct event *ev = &l->event;
 	char text[CLOCK_TEXT_SIZE], id[GUID_TEXT_LEN + 1];
 
 	guid_print(id, &ev->id);
@@ -121,11 +123,13 @@ print_event(struct buf *b, const struct event *ev, bool is_lost)
 		    event_content_type_is_json(ev) ? "true" : "false");
 	if ((ev->flags & EVENT_LINK_COUNTS) != 0)
 		buf_add_str(b, ",\"inCategory\":true");
-	if ((ev->flags & EVENT_IGNORED) != 0)
+	if (event_has_erased_fields(l->stream, ev))
+		buf_add_str(b, ",\"hasErasedFields\":true");
+	else if ((ev->flags & EVENT_IGNORED) != 0)
 		buf_add_str(b, ",\"ignored\":true");
 	if ((ev->flags & EVENT_ERASED) != 0)
 		buf_add_str(b, ",\"erased\":true");
-	if (is_lost || (ev->flags & EVENT_LOST) != 0)
+	if (l->is_lost || (ev->flags & EVENT_LOST) != 0)
 		buf_add_str(b, ",\"lost\":true");
 	print_bytes(b, "metadata", ev->metadata);
 	print_bytes(b, "data", ev->data);
@@ -140,7 +144,7 @@ event_line_print(struct buf *b, const struct event_line *l)
 		buf_add_str(b, ",\"nextNumber\":");
 		buf_add_int(b, l->event.number);
 	} else {
-		print_event(b, &l->event, l->is_lost);
+		print_event(b, l);
 	}
 	buf_add_str(b, "}\n");
 }
@@ -183,7 +187,8 @@ enum {
 	SEEN_SENT_AS = 4096,
 	SEEN_IGNORED = 8192,
 	SEEN_ERASED = 16384,
-	SEEN_LOST = 32768
+	SEEN_LOST = 32768,
+	SEEN_FIELDS_ERASED = 65536
 };
 
 #define NEEDED         (SEEN_STREAM | SEEN_NUMBER | SEEN_ID | SEEN_TYPE)
@@ -346,6 +351,8 @@ static const struct member members[] = {
 	"\"ignored\" must be true or false"},
     {"erased", SEEN_ERASED, read_flag, PLACE(event.flags), EVENT_ERASED,
 	"\"erased\" must be true or false"},
+    {"hasErasedFields", SEEN_FIELDS_ERASED, read_flag, PLACE(event.flags),
+	EVENT_FIELDS_ERASED, "\"hasErasedFields\" must be true or false"},
     {"lost", SEEN_LOST, read_bool, PLACE(is_lost), 0,
 	"\"lost\" must be true or false"},
     {"metadata", SEEN_METADATA, read_value, PLACE(event.metadata),
@@ -460,8 +467,7 @@ is_blank(const struct event_line *l)
 	struct event blank = l->event;
 
 	erasure_blank(l->stream, &blank);
-	return erasure_is_allowed(
-		   &(struct erasure_item){l->stream, l->event.number}) &&
+	return erasure_is_allowed(l->stream, l->event.number) &&
 	       blank.data.n == l->event.data.n &&
 	       slice_eq(blank.metadata, l->event.metadata);
 }
@@ -481,6 +487,11 @@ complete_line(struct reading *r, struct event_line_fault *f)
 		return REFUSE(f,
 		    "an erased event must be in an ordinary stream, with no "
 		    "data and the metadata " ERASURE_METADATA);
+	if ((r->seen & SEEN_FIELDS_ERASED) != 0 &&
+	    (ev->flags & EVENT_FIELDS_ERASED) != 0 &&
+	    !event_has_erased_fields(r->line->stream, ev))
+		return REFUSE(f, "an event with erased fields must be in an "
+				 "ordinary stream");
 	if (r->line->is_lost)
 		ev->flags |= EVENT_LOST;
 	if ((r->seen & SEEN_DATA_FLAG) == 0)

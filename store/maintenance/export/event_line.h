@@ -18,6 +18,7 @@
  *                     link with an entry in its category; else it is not there
  *   "ignored"         true, of metadata that has EVENT_IGNORED; likewise
  *   "erased"          true, of an event that has EVENT_ERASED; likewise
+ *   "hasErasedFields" true, of one that has that mark; likewise
  *   "lost"            true, of a stand-in (stand_ins.h); likewise
  *   "metadata"        not there if it has no bytes
  *   "data"            likewise

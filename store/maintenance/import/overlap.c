@@ -2,6 +2,7 @@
 
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
+#include "store/events/field_erasure.h"
 #include "store/maintenance/export/stand_ins.h"
 #include "store/maintenance/import/import.h"
 #include "store/maintenance/import/overlap.h"
@@ -68,18 +69,29 @@ static enum err
 repeat_erasure(struct overlap *o, const struct event *ev, uint64_t *erased)
 {
 	struct target *t = o->target;
+	const bool is_partial = event_has_erased_fields(t->name, ev);
 	struct event stored = {.number = ev->number};
+	struct buf list = {0};
 	enum err e;
 
-	if (!erasure_is_allowed(&(struct erasure_item){t->name, ev->number}) ||
-	    !erasure_is_done(t->name, ev))
+	if (!erasure_is_allowed(t->name, ev->number) ||
+	    !(is_partial || erasure_is_done(t->name, ev)))
 		return ERR_OK;
 	page_reset(o->page);
 	e = tbl_events_get(o->rows->tx, o->page, t->record.id, &stored);
 	if (e != ERR_OK || erasure_is_done(t->name, &stored))
 		return e;
-	++*erased;
-	return erasure_erase_event(o->rows, t, ev->number, o->page);
+	if (!is_partial ||
+	    ((e = field_list_between(&list, &stored, ev)) == ERR_OK &&
+		list.n > 0)) {
+		++*erased;
+		e = erasure_erase_event(o->rows, t,
+		    &(struct erasure_item){
+			t->name, ev->number, buf_slice(&list)},
+		    o->page);
+	}
+	buf_fini(&list);
+	return e;
 }
 
 enum err

@@ -1,11 +1,14 @@
 #include "config.h"
 
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
+#include "lib/json/object.h"
 #include "lib/json/string.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
+#include "store/events/field_erasure.h"
 #include "store/maintenance/continuous_backup/main_line.h"
 #include "store/maintenance/one_stream/erased_since.h"
 #include "store/maintenance/one_stream/saved_stream.h"
@@ -26,6 +29,22 @@ compare_numbers(const void *a, const void *b)
 	return memcmp(a, b, sizeof(int64_t));
 }
 
+/* Empty if the value is NULL. */
+static struct slice
+text_of(const json_t *string)
+{
+	return string != NULL ? slice(json_string_value(string),
+				    json_string_length(string))
+			      : slice("", 0);
+}
+
+static struct slice
+list_of(const struct erased_since *x, const struct guid *id)
+{
+	return text_of(
+	    json_object_getn(x->lists, (const char *)id, sizeof(*id)));
+}
+
 /* *kept counts those of the saved stream's numbers that are still there. */
 static enum err
 add_stored(struct erased_since *x, struct slice stream, uint64_t *kept)
@@ -38,6 +57,8 @@ add_stored(struct erased_since *x, struct slice stream, uint64_t *kept)
 	while ((e = stored_events_next(&w, &ev)) == ERR_OK) {
 		if ((ev->flags & EVENT_ERASED) != 0)
 			buf_add(&x->ids, &ev->id, sizeof(ev->id));
+		x->has_unrecorded |= event_has_erased_fields(stream, ev) &&
+				     list_of(x, &ev->id).n == 0;
 		*kept += ev->number >= x->saved->facts.first &&
 			 ev->number <= x->saved->terms.last;
 	}
@@ -45,11 +66,23 @@ add_stored(struct erased_since *x, struct slice stream, uint64_t *kept)
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
+/* number -1: all events before the record. */
+static void
+add_fields_record(struct erased_since *x, const struct event *ev,
+    struct slice fields, int64_t number)
+{
+	if (json_array_append_new(x->records,
+		json_pack("{sI sI ss%}", "position", (json_int_t)ev->position,
+		    "number", (json_int_t)number, "fields", fields.p,
+		    fields.n)) != 0)
+		buf_fail(&x->numbers);
+}
+
 /* False: the record does not say which events of the stream it is about. */
 static bool
 add_record(struct erased_since *x, const struct event *ev)
 {
-	struct json_value record, stream, number;
+	struct json_value record, stream, fields;
 	int64_t n;
 
 	if (!json_parse(&record, ev->data, NULL))
@@ -60,12 +93,14 @@ add_record(struct erased_since *x, const struct event *ev)
 		       JSON_KIND_STRING;
 	if (!json_says(slice(stream.text.p + 1, stream.text.n - 2), x->source))
 		return true;
-	number = json_member(record, "number");
-	if (number.kind != JSON_KIND_NUMBER || !json_int(number.text, &n)) {
+	if (!json_int(json_member(record, "number").text, &n))
+		n = EVENT_NUMBER_NONE;
+	if ((fields = json_member(record, "fields")).text.n > 0)
+		add_fields_record(x, ev, fields.text, n);
+	else if (n == EVENT_NUMBER_NONE)
 		x->all_before = MAX(x->all_before, ev->position);
-		return true;
-	}
-	buf_add(&x->numbers, &n, sizeof(n));
+	else
+		buf_add(&x->numbers, &n, sizeof(n));
 	return n <= x->saved->terms.last; /* a later one may be a copy */
 }
 
@@ -87,7 +122,7 @@ add_records(struct erased_since *x, bool *are_clear)
 
 struct shipped {
 	struct catalog catalog;
-	struct buf *ids;
+	struct erased_since *erased;
 };
 
 static void
@@ -98,26 +133,50 @@ name_list(void *arg, uint64_t index, char key[REPOSITORY_KEY_SIZE])
 	blob_key(key, s->catalog.erasures[index].blob.id, 0);
 }
 
-/* A record ends with the id. */
+static enum err
+add_list(struct erased_since *x, const struct backup_erasure *record)
+{
+	struct buf list = {0};
+	enum err e;
+
+	buf_add_slice(&list, list_of(x, &record->id));
+	field_list_merge(&list, record->fields);
+	if ((e = buf_error(&list)) == ERR_OK &&
+	    json_object_setn_new_nocheck(x->lists, (const char *)&record->id,
+		sizeof(record->id), json_stringn(list.p, list.n)) != 0)
+		e = ERR_NO_MEMORY;
+	buf_fini(&list);
+	return e;
+}
+
+static enum err
+take_records(struct erased_since *x, struct slice records)
+{
+	struct backup_erasure record;
+	enum err e = ERR_OK;
+
+	while (e == ERR_OK && backup_erasure_next(&records, &record))
+		if (record.fields.n > 0)
+			e = add_list(x, &record);
+		else
+			buf_add(&x->ids, &record.id, sizeof(record.id));
+	return e;
+}
+
 static enum err
 take_list(void *arg, uint64_t index, struct slice records)
 {
 	const struct shipped *s = arg;
-	size_t end;
 
 	(void)index;
-	for (end = BACKUP_ERASURE_SIZE; end <= records.n;
-	     end += BACKUP_ERASURE_SIZE)
-		buf_add(s->ids, records.p + end - sizeof(struct guid),
-		    sizeof(struct guid));
-	return ERR_OK;
+	return take_records(s->erased, records);
 }
 
 /* What a side line has erased does not concern this node. */
 static enum err
 add_shipped(struct erased_since *x, struct repository *r)
 {
-	struct shipped s = {.ids = &x->ids};
+	struct shipped s = {.erased = x};
 	const struct timeline *own;
 	struct backup_state state;
 	enum err e = transaction_read(x->store, tbl_backup_get, &state);
@@ -147,8 +206,8 @@ static enum err
 add_listed(struct erased_since *x, bool *are_all)
 {
 	const struct saved_facts *f = &x->saved->facts;
-	enum err e =
-	    transaction_read(x->store, tbl_backup_add_erased_ids, &x->ids);
+	struct buf own = {0};
+	enum err e = transaction_read(x->store, tbl_backup_all_erasures, &own);
 
 	*are_all = f->keeps_erasures ||
 		   (f->lists_erasures && x->backup != NULL && x->own == NULL);
@@ -160,6 +219,9 @@ add_listed(struct erased_since *x, bool *are_all)
 	}
 	if (e == ERR_OK && x->own != NULL)
 		add_shipped(x, x->own);
+	if (e == ERR_OK) /* last, since a later value replaces an earlier one */
+		e = take_records(x, buf_slice(&own));
+	buf_fini(&own);
 	return e;
 }
 
@@ -173,16 +235,19 @@ erased_since_load(struct erased_since *x)
 	erased_since_fini(x);
 	if (x->backup != NULL)
 		x->backup->bucket.why[0] = '\0';
-	if ((e = add_stored(x, x->source, &kept)) != ERR_OK ||
+	x->lists = json_object();
+	x->records = json_array();
+	if ((e = add_listed(x, &are_listed)) != ERR_OK ||
+	    (e = add_stored(x, x->source, &kept)) != ERR_OK ||
 	    (!slice_eq(x->source, x->target) &&
 		(e = add_stored(x, x->target, &unused)) != ERR_OK) ||
 	    (e = add_records(x, &are_clear)) != ERR_OK ||
-	    (e = add_listed(x, &are_listed)) != ERR_OK ||
 	    (e = buf_error(&x->ids)) != ERR_OK ||
 	    (e = buf_error(&x->numbers)) != ERR_OK)
 		return e;
 	x->is_in_doubt =
-	    !are_clear && !are_listed && kept < x->saved->facts.events;
+	    !are_clear && (x->has_unrecorded ||
+			      (!are_listed && kept < x->saved->facts.events));
 	if (x->ids.n > 0)
 		qsort(x->ids.p, x->ids.n / sizeof(struct guid),
 		    sizeof(struct guid), compare_ids);
@@ -206,9 +271,34 @@ erased_since_has(const struct erased_since *x, const struct event *ev)
 		       compare_numbers) != NULL);
 }
 
+enum err
+erased_since_fields(
+    const struct erased_since *x, const struct event *ev, struct buf *list)
+{
+	const json_t *record;
+	int64_t number;
+	size_t i;
+
+	buf_reset(list);
+	json_array_foreach(x->records, i, record)
+		if ((number = object_int(record, "number")) == ev->number ||
+		    (number == EVENT_NUMBER_NONE &&
+			(int64_t)ev->position < object_int(record, "position")))
+			field_list_merge(list,
+			    field_list_for(
+				text_of(json_object_get(record, "fields")),
+				ev->type));
+	field_list_merge(list, list_of(x, &ev->id));
+	return buf_error(list);
+}
+
 void
 erased_since_fini(struct erased_since *x)
 {
+	json_decref(x->lists);
+	json_decref(x->records);
+	x->lists = x->records = NULL;
+	x->has_unrecorded = false;
 	buf_fini(&x->ids);
 	buf_fini(&x->numbers);
 	x->ids = x->numbers = (struct buf){0};

@@ -5,7 +5,7 @@
  * And the node may have scavenged the erased event.  So every record counts:
  * erased events that the node still has, the ids that it has shipped or is
  * about to, and $erasures.  Ids also find the erased copies of an earlier
- * restore.
+ * restore.  The same records say which fields an event has lost.
  */
 #ifndef STORE_MAINTENANCE_ONE_STREAM_ERASED_SINCE_H
 #define STORE_MAINTENANCE_ONE_STREAM_ERASED_SINCE_H
@@ -13,6 +13,7 @@
 #include "lib/buf.h"
 #include "store/events/event_record.h"
 
+struct json_t;
 struct repository;
 struct saved_stream;
 struct store;
@@ -30,6 +31,9 @@ struct erased_since {
 	/* Private, and zero at first. */
 	struct buf ids, numbers; /* sorted */
 	uint64_t all_before;     /* a position */
+	struct json_t *lists;    /* of fields, as text, by the bytes of an id */
+	struct json_t *records;  /* of fields, from $erasures */
+	bool has_unrecorded;     /* an event has lost fields, but has no list */
 };
 
 /*
@@ -40,6 +44,13 @@ enum err erased_since_load(struct erased_since *);
 
 /* Whether an event of the saved stream is among them. */
 bool erased_since_has(const struct erased_since *, const struct event *);
+
+/*
+ * Replace the contents of a buf by the list of fields that such an event has
+ * lost (store/events/field_erasure.h); empty: none.  Returns the buf's error.
+ */
+enum err erased_since_fields(
+    const struct erased_since *, const struct event *, struct buf *list);
 
 void erased_since_fini(struct erased_since *);
 

@@ -9,6 +9,7 @@
 #include "lib/clock.h"
 #include "lib/identity.h"
 #include "store/access/defaults.h"
+#include "store/events/field_erasure.h"
 #include "store/events/name.h"
 #include "store/events/tag_rule.h"
 #include "store/maintenance/continuous_backup/repository.h"
@@ -44,13 +45,17 @@ struct restoring {
 	struct settings own,
 	    real; /* the target's limits, once it is restored */
 	struct buf metadata;
+	struct buf fields; /* that the event in hand has lost */
+	struct field_erasure erasure;
 };
 
+/* Neither is of a system stream. */
 static bool
 is_same(const struct event *a, const struct event *b)
 {
 	return guid_cmp(&a->id, &b->id) == 0 && slice_eq(a->type, b->type) &&
-	       (((a->flags | b->flags) & EVENT_ERASED) != 0 ||
+	       (((a->flags | b->flags) &
+		    (EVENT_ERASED | EVENT_FIELDS_ERASED)) != 0 ||
 		   (slice_eq(a->data, b->data) &&
 		       slice_eq(a->metadata, b->metadata)));
 }
@@ -339,6 +344,29 @@ ignore_entry(void *arg, const struct entry *entry)
 	(void)arg, (void)entry;
 }
 
+/*
+ * Erase from a copy of a saved event what the original has lost, and leave the
+ * list of those fields in the struct.  *has_changed: it had some of that.
+ */
+static enum err
+repeat_erasure(struct restoring *g, const struct event *saved,
+    struct event *copy, bool *has_changed)
+{
+	enum err e;
+
+	buf_reset(&g->fields);
+	if ((*has_changed = erased_since_has(&g->erased, saved))) {
+		erasure_blank(g->request->target, copy);
+		return ERR_OK;
+	}
+	if ((e = erased_since_fields(&g->erased, saved, &g->fields)) ==
+		ERR_OK &&
+	    (e = field_erasure_apply(
+		 &g->erasure, buf_slice(&g->fields), copy)) == ERR_OK)
+		*has_changed = g->erasure.has_changed;
+	return e;
+}
+
 /* Count a saved event, which the target has as stored; NULL: not yet. */
 static enum err
 count_event(struct restoring *g, const struct event *saved,
@@ -347,17 +375,20 @@ count_event(struct restoring *g, const struct event *saved,
 	struct stream_restore *r = g->request;
 	const bool is_blank =
 	    stored != NULL && (stored->flags & EVENT_ERASED) != 0;
-	const bool is_due =
-	    (stored == NULL || stored->position != saved->position) &&
-	    erased_since_has(&g->erased, saved);
+	struct event copy = stored != NULL ? *stored : *saved;
+	bool is_due = false;
+	enum err e = ERR_OK;
 
-	r->erased += is_blank || is_due;
-	if (!erases || is_blank || !is_due)
-		return ERR_OK;
+	if (stored == NULL || stored->position != saved->position)
+		e = repeat_erasure(g, saved, &copy, &is_due);
+	r->erased += (copy.flags & EVENT_ERASED) != 0;
+	if (e != ERR_OK || !erases || is_blank || !is_due)
+		return e;
 	assert(stored != NULL);
 	return erase_run(r->store,
 	    &(struct erase){
 		.choice = {.stream = r->target, .number = stored->number},
+		.fields = buf_slice(&g->fields),
 		.login = r->login,
 		.reason = slice_str("a restored copy of an erased event"),
 		.each = ignore_entry});
@@ -514,12 +545,14 @@ copy_batch(struct restoring *g, struct event *next, struct new_event *room)
 	struct append a = {
 	    .stream = r->target, .expected = g->target->last, .events = room};
 	enum err e = ERR_OK;
+	struct event copy;
 	size_t bytes = 0;
+	bool unused;
 
 	while (e == ERR_OK && a.n < BATCH_EVENTS && bytes < BATCH_BYTES) {
-		if (erased_since_has(&g->erased, next))
-			erasure_blank(r->target, next);
-		if ((e = new_event_init(&room[a.n], next)) != ERR_OK)
+		copy = *next;
+		if ((e = repeat_erasure(g, next, &copy, &unused)) != ERR_OK ||
+		    (e = new_event_init(&room[a.n], &copy)) != ERR_OK)
 			break;
 		bytes += room[a.n++].record_len;
 		e = saved_stream_next(g->saved, next);
@@ -602,5 +635,7 @@ stream_restore_run(struct stream_restore *r, struct saved_stream *saved)
 	stream_terms_fini(&g.other);
 	erased_since_fini(&g.erased);
 	buf_fini(&g.metadata);
+	buf_fini(&g.fields);
+	field_erasure_fini(&g.erasure);
 	return explain(r, e);
 }

@@ -15,7 +15,9 @@
 #include "store/access/defaults.h"
 #include "store/access/policies.h"
 #include "store/accounts/account.h"
+#include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/tables/events.h"
+#include "store/events/field_erasure.h"
 #include "store/events/page.h"
 #include "store/index/cursor.h"
 #include "store/index/entry.h"
@@ -41,6 +43,7 @@ struct erasure_records {
 	uint64_t announced; /* events that they say were erased */
 	uint64_t tags_end;  /* the position of the last one without a stream */
 	struct buf walks;   /* each a struct erasure_walk */
+	bool has_fields;    /* some are of fields, and count in none of those */
 };
 
 static int64_t
@@ -64,6 +67,10 @@ plan_erasure(struct rebuild *rb, struct erasure_records *all,
 	struct buf name = {0};
 	enum err e = ERR_NO_STREAM;
 
+	if (json_member(record, "fields").text.n > 0) {
+		all->has_fields = true;
+		return ERR_OK;
+	}
 	all->announced += (uint64_t)count_in(record, "events", 0);
 	if (stream.kind == JSON_KIND_STRING)
 		json_unescape(&name, stream.text);
@@ -131,10 +138,12 @@ erase_again(struct rebuild *rb, struct target *t, const struct event *ev)
 	enum err e;
 
 	if (erasure_is_done(t->name, ev) ||
-	    !erasure_is_allowed(&(struct erasure_item){t->name, ev->number}))
+	    !erasure_is_allowed(t->name, ev->number))
 		return ERR_OK;
-	if ((e = erasure_erase_event(&rb->rows, t, ev->number, rb->page)) !=
-	    ERR_OK)
+	if ((e = erasure_erase_event(&rb->rows, t,
+		 &(struct erasure_item){
+		     .stream = t->name, .number = ev->number},
+		 rb->page)) != ERR_OK)
 		return e;
 	rb->erased++;
 	return rows_save(&rb->rows, t);
@@ -211,6 +220,9 @@ erase_next_if_unlisted(struct rebuild *rb, void *arg)
 	    (e = index_settings_read(rb->rows.tx, &rules)) != ERR_OK)
 		return e;
 	w->number = ev.number + 1;
+	/* The value that has replaced a field is in no index. */
+	if (event_has_erased_fields(t.target.name, &ev))
+		return ERR_OK;
 	for (i = 0; e == ERR_OK && i < rules.n; i++)
 		if (rules.rules[i].kind == INDEX_TAG &&
 		    ev.position < rules.filled[i])
@@ -289,6 +301,52 @@ repeat_erasures(struct rebuild *rb, struct erasure_records *all)
 	return e;
 }
 
+/* A rebuild_step_f that consumes records of backup_rows.h. */
+static enum err
+erase_next_fields(struct rebuild *rb, void *records)
+{
+	struct slice rest = *(struct slice *)records;
+	struct backup_erasure x;
+	enum err e = ERR_OK;
+
+	rb->is_done = !backup_erasure_next(&rest, &x);
+	if (!rb->is_done && x.fields.n > 0)
+		e = erasure_repeat(&rb->rows, &x, rb->page);
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	*(struct slice *)records = rest;
+	return ERR_OK;
+}
+
+/* A rebuild_step_f. */
+static enum err
+list_recorded(struct rebuild *rb, void *records)
+{
+	rb->is_done = true;
+	return tbl_backup_all_erasures(rb->rows.tx, records);
+}
+
+static enum err
+repeat_field_erasures(struct rebuild *rb)
+{
+	struct buf records = {0};
+	enum err e = rebuild_write(rb, list_recorded, &records);
+	struct slice rest = buf_slice(&records);
+
+	if (e == ERR_OK)
+		e = rebuild_write(rb, erase_next_fields, &rest);
+	buf_fini(&records);
+	if (repair_source_trusts(rb->sources, TABLE_INDEXES))
+		repair_report_add(rb->repair->report.notes,
+		    "Erased fields may be in the files again until the next "
+		    "`rillctl purge`.");
+	else
+		repair_report_add(rb->repair->report.losses,
+		    "Erased fields may be back. Repeat the erasures "
+		    "that " ERASURE_STREAM " records with fields.");
+	return e;
+}
+
 enum err
 protection_repeat_erasures(struct rebuild *rb)
 {
@@ -299,6 +357,9 @@ protection_repeat_erasures(struct rebuild *rb)
 	    repair_source_trusts(rb->sources, TABLE_SEGMENTS))
 		return ERR_OK;
 	if ((e = rebuild_write(rb, read_next_record, &all)) == ERR_OK &&
+	    all.has_fields)
+		e = repeat_field_erasures(rb);
+	if (e == ERR_OK &&
 	    (rb->erased < all.announced || rb->excess_streams.n > 0))
 		e = repeat_erasures(rb, &all);
 	buf_fini(&all.walks);

@@ -4,6 +4,7 @@
 
 #include "lib/alloc.h"
 #include "lib/identity.h"
+#include "store/events/field_erasure.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
 #include "store/events/query.h"
@@ -120,6 +121,7 @@ add_erased(struct buf *b, const struct erasure_item *item)
 
 	m.stream = protobuf_bytes(item->stream);
 	m.number = item->number;
+	m.fields = protobuf_bytes(item->fields);
 	piece.erased = &list;
 	piece.n_erased = 1;
 	protobuf_add_bare(b, &piece.base);
@@ -377,9 +379,11 @@ read_erasure(struct forward_request *f, const Pb__Forward *m)
 		item = &er->items[er->n];
 		item->stream = field_slice(m->erased[er->n]->stream);
 		item->number = m->erased[er->n]->number;
+		item->fields = field_slice(m->erased[er->n]->fields);
 		if (m->erased[er->n]->base.n_unknown_fields > 0 ||
 		    !name_check(item->stream, &why) ||
-		    !erasure_is_allowed(item))
+		    !erasure_is_allowed(item->stream, item->number) ||
+		    (item->fields.n > 0 && !field_list_is_whole(item->fields)))
 			return false;
 	}
 	f->change.erasure = er;

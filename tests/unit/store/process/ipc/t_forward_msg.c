@@ -454,6 +454,8 @@ send_erasure(struct erasure_item item, size_t cut)
 		    f->change.erasure->items[1].number, item.number);
 		assert_true(
 		    slice_eq(f->change.erasure->items[1].stream, item.stream));
+		assert_true(
+		    slice_eq(f->change.erasure->items[1].fields, item.fields));
 	}
 	forward_request_free(&f);
 	buf_fini(&b);
@@ -463,10 +465,15 @@ send_erasure(struct erasure_item item, size_t cut)
 static void
 an_erasure_arrives_only_whole_and_of_ordinary_events(void **state)
 {
-	const struct erasure_item good = {slice_str("b"), 7},
-				  bad[] = {{slice_str("$user-admin"), 0},
-				      {slice_str(""), 0}, {slice_str("b"), -1},
-				      {slice_str("b"), EVENT_NUMBER_TOMB}};
+	const struct erasure_item good = {slice_str("b"), 7,
+				      slice_str("[\"/a\"]")},
+				  bad[] = {{.stream = slice_str("$user-admin")},
+				      {.stream = slice_str("")},
+				      {.stream = slice_str("b"), .number = -1},
+				      {.stream = slice_str("b"),
+					  .number = EVENT_NUMBER_TOMB},
+				      {.stream = slice_str("b"),
+					  .fields = slice_str("[\"a\"]")}};
 	size_t i;
 
 	(void)state;
