@@ -7,14 +7,26 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sysexits.h>
 
+#include "lib/alloc.h"
+#include "lib/array_size.h"
+#include "lib/json/object.h"
+#include "lib/json/pointer.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 
 #define LABEL "%-16s"
+#define ROUTE "/admin/erase"
+
+static bool
+has_fields(const struct ctl_args *args)
+{
+	return args->fields.n + args->metadata_fields.n > 0;
+}
 
 /*
  * A whole stream needs --all: in a script, a number that is missing by mistake
@@ -31,6 +43,12 @@ check_choice(const struct ctl_args *args)
 	if (args->tag == NULL && args->all == (args->nwords > 1))
 		return ctl_text_fail(
 		    EX_USAGE, "give either the number of one event, or --all");
+	if (args->personal && has_fields(args))
+		return ctl_text_fail(
+		    EX_USAGE, "give either fields or --personal");
+	if (args->value != NULL && !has_fields(args))
+		return ctl_text_fail(
+		    EX_USAGE, "--value goes with --field or --metadata-field");
 	return EX_OK;
 }
 
@@ -48,6 +66,67 @@ read_number(const char *text)
 		   : -1;
 }
 
+static bool
+add_fields(struct buf *list, const struct ctl_fields *fields, const char *in,
+    struct slice value)
+{
+	struct slice pointer;
+	size_t i;
+
+	for (i = 0; i < fields->n; i++) {
+		pointer = slice_str(fields->pointers[i]);
+		if (!json_pointer_is_valid(pointer) ||
+		    !json_utf8_valid(pointer))
+			return ctl_text_fail(false,
+			    "\"%s\" is not a field: write a JSON Pointer, such "
+			    "as /customer/address",
+			    pointer.p);
+		buf_add_str(
+		    list, list->n == 0 ? "[{\"field\":" : ",{\"field\":");
+		json_quote(list, pointer);
+		buf_add_str(list, in);
+		if (!slice_is(value, "null")) {
+			buf_add_str(list, ",\"value\":");
+			buf_add_slice(list, value);
+		}
+		buf_add_char(list, '}');
+	}
+	return true;
+}
+
+/* The list is built as text, so that a value keeps its bytes. */
+static int
+send_with_fields(struct ctl_remote *r, json_t *request)
+{
+	const struct ctl_args *args = r->args;
+	char *rest = json_dumps(request, JSON_COMPACT);
+	struct buf list = {0};
+	struct json_value value;
+	int status = EX_USAGE;
+
+	json_decref(request);
+	if (rest == NULL) {
+		status = ctl_text_fail(
+		    EX_DATAERR, "the arguments must be valid UTF-8");
+	} else if (!json_parse(&value,
+		       slice_str(args->value != NULL ? args->value : "null"),
+		       NULL)) {
+		ctl_text_fail(0, "--value takes JSON, so a string needs its "
+				 "quotes, as in --value '\"erased\"'");
+	} else if (add_fields(&list, &args->fields, "", value.text) &&
+		   add_fields(&list, &args->metadata_fields,
+		       ",\"in\":\"metadata\"", value.text)) {
+		char *body = xasprintf(
+		    "{\"fields\":%.*s],%s", (int)list.n, list.p, rest + 1);
+
+		status = ctl_remote_send(r, "POST", ROUTE, slice_str(body));
+		free(body);
+	}
+	buf_fini(&list);
+	free(rest);
+	return status;
+}
+
 /* number -1: none.  NULL: a text is not UTF-8. */
 static json_t *
 make_request(const struct ctl_args *args, long long number)
@@ -59,6 +138,8 @@ make_request(const struct ctl_args *args, long long number)
 
 	if (number >= 0)
 		json_object_set_new(request, "number", json_integer(number));
+	if (args->personal)
+		json_object_set_new(request, "personal", json_true());
 	if (args->with_copies)
 		json_object_set_new(request, "includingCopies", json_true());
 	if (args->reason != NULL && json_object_set_new(request, "reason",
@@ -82,6 +163,11 @@ print_copy(const char *label, const json_t *copy)
 	}
 	if (json_is_false(json_object_get(copy, "erased")))
 		fputs("; cannot be erased: delete its stream", stdout);
+	else if (json_is_boolean(json_object_get(copy, "onlyFields")))
+		fputs(object_flag(copy, "onlyFields")
+			  ? "; --including-copies erases only its fields"
+			  : "; --including-copies erases all of it",
+		    stdout);
 	putchar('\n');
 }
 
@@ -128,11 +214,113 @@ print_leftovers(const json_t *result, bool with_copies)
 				: "what they emitted");
 }
 
+/* Begin the line of one of the survey's findings. */
+static void
+print_subject(const char *label, const json_t *finding)
+{
+	printf(LABEL "%lld@", label, ctl_text_number(finding, "number"));
+	ctl_text_print(stdout, slice_str(ctl_text_of(finding, "stream")));
+	fputs(", ", stdout);
+	ctl_text_print(stdout, slice_str(ctl_text_of(finding, "type")));
+}
+
+static void
+print_change(const json_t *change)
+{
+	static const char *const parts[] = {"data", "metadata"};
+	const char *before, *after;
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(parts); i++) {
+		before =
+		    ctl_text_of(json_object_get(change, "before"), parts[i]);
+		after = ctl_text_of(json_object_get(change, "after"), parts[i]);
+		if (strcmp(before, after) == 0)
+			continue;
+		print_subject(parts[i], change);
+		printf("\n" LABEL, "  before");
+		ctl_text_print_lines(stdout, slice_str(before));
+		printf(LABEL, "  after");
+		ctl_text_print_lines(stdout, slice_str(after));
+	}
+}
+
+static void
+print_skipped(const json_t *finding)
+{
+	print_subject("skipped", finding);
+	if (object_has_text(finding, "why", "noPersonalFields")) {
+		puts(": $settings names no fields of this type");
+		return;
+	}
+	printf(object_has_text(finding, "why", "notJson")
+		   ? ": its %s is not JSON, so it keeps any "
+		   : ": its %s has no ",
+	    ctl_text_of(finding, "in"));
+	ctl_text_print(stdout, slice_str(ctl_text_of(finding, "field")));
+	putchar('\n');
+}
+
+static void
+print_leftover(const json_t *finding)
+{
+	const char *field = ctl_text_of(finding, "field");
+
+	print_subject("left over", finding);
+	printf(": an erased value stays in its %s%s",
+	    ctl_text_of(finding, "in"), *field != '\0' ? ", at " : "");
+	ctl_text_print(stdout, slice_str(field));
+	putchar('\n');
+}
+
+static void
+print_findings(
+    const json_t *findings, const char *label, void (*print)(const json_t *))
+{
+	const json_t *each;
+	long long more = ctl_text_number(findings, "count");
+	size_t i;
+
+	json_array_foreach(json_object_get(findings, "listed"), i, each) {
+		print(each);
+		more--;
+	}
+	if (more > 0)
+		printf(LABEL "%lld more\n", label, more);
+}
+
+/* An erasure of whole events has none of these. */
+static void
+print_survey(const json_t *result, bool is_dry_run)
+{
+	const json_t *each;
+	size_t i;
+
+	if (is_dry_run)
+		print_findings(json_object_get(result, "changes"), "not shown",
+		    print_change);
+	print_findings(
+	    json_object_get(result, "skipped"), "skipped", print_skipped);
+	print_findings(
+	    json_object_get(result, "leftovers"), "left over", print_leftover);
+	if (object_flag(result, "moreValues"))
+		puts("There were too many values to look for each in all "
+		     "events; use \"rillctl find --everywhere\".");
+	json_array_foreach(json_object_get(result, "indexes"), i, each) {
+		printf(LABEL, "index");
+		ctl_text_print(stdout,
+		    slice(json_string_value(each), json_string_length(each)));
+		puts("; finds these events by no value until \"rillctl indexes "
+		     "rights\" fills it anew");
+	}
+}
+
 static void
 print_result(const json_t *result, const struct ctl_args *args)
 {
 	const char *old_server = ctl_text_of(result, "oldServer");
 
+	print_survey(result, args->dry_run);
 	printf(LABEL "%lld\n", "events", ctl_text_number(result, "events"));
 	printf(LABEL "%lld\n", "streams", ctl_text_number(result, "streams"));
 	printf(LABEL "%lld\n", "bytes", ctl_text_number(result, "bytes"));
@@ -160,14 +348,17 @@ ctl_erase(struct ctl_remote *r)
 	const struct ctl_args *args = r->args;
 	int status = check_choice(args);
 	long long number = -1;
+	json_t *request;
 
 	if (status != EX_OK)
 		return status;
 	if (args->nwords > 1 && (number = read_number(args->words[1])) < 0)
 		return ctl_text_fail(
 		    EX_USAGE, "\"%s\" is not an event number", args->words[1]);
-	status = ctl_remote_send_json(
-	    r, "POST", "/admin/erase", make_request(args, number));
+	request = make_request(args, number);
+	status = has_fields(args)
+		     ? send_with_fields(r, request)
+		     : ctl_remote_send_json(r, "POST", ROUTE, request);
 	if (status != EX_OK)
 		return status;
 	if (!json_is_integer(json_object_get(r->document, "events")))

@@ -17,6 +17,7 @@
 #define TEXT(member)      CTL_TEXT, offsetof(struct ctl_args, member)
 #define NUMBER(member)    CTL_NUMBER, offsetof(struct ctl_args, member)
 #define CONDITION(member) CTL_CONDITION, offsetof(struct ctl_args, member)
+#define FIELD(member)     CTL_FIELD, offsetof(struct ctl_args, member)
 
 const struct ctl_option ctl_args_options[] = {
     {"url", "URL", TEXT(url), TAKES_URL,
@@ -75,6 +76,15 @@ const struct ctl_option ctl_args_options[] = {
 	"for erase, all events of the stream"},
     {"tag", "TAG", TEXT(tag), TAKES_ERASURE,
 	"erase all events with this tag, in any stream"},
+    {"field", "POINTER", FIELD(fields), TAKES_ERASURE,
+	"erase only this member of the data, such as\n"
+	"/customer/address or '/items/*/note'; can be repeated"},
+    {"metadata-field", "POINTER", FIELD(metadata_fields), TAKES_ERASURE,
+	"the same for a member of the metadata"},
+    {"value", "JSON", TEXT(value), TAKES_ERASURE,
+	"what replaces those members (default: null)"},
+    {"personal", NULL, FLAG(personal), TAKES_ERASURE,
+	"erase only the personal fields that $settings names"},
     {"reason", "TEXT", TEXT(reason), TAKES_ERASURE,
 	"why you erase them, for the record in $erasures"},
     {"including-copies", NULL, FLAG(with_copies), TAKES_ERASURE,
@@ -239,12 +249,24 @@ add_condition(struct filter_conditions *c, const char *option, const char *text)
 	return true;
 }
 
+static bool
+add_field(struct ctl_fields *f, const char *option, const char *pointer)
+{
+	if (f->n == CTL_ARGS_FIELDS)
+		return ctl_text_fail(false,
+		    "--%s can be given at most %d times", option,
+		    CTL_ARGS_FIELDS);
+	f->pointers[f->n++] = pointer;
+	return true;
+}
+
 /* An alias may name a node and an account, which its user then overrides. */
 static bool
 accept_repeat(const struct ctl_option *r, const char *before, const char *value)
 {
 	if (r->kind == CTL_GROUP || r->kind == CTL_STREAM ||
-	    r->kind == CTL_CONDITION || strcmp(before, value) == 0)
+	    r->kind == CTL_CONDITION || r->kind == CTL_FIELD ||
+	    strcmp(before, value) == 0)
 		return true;
 	if ((r->takes & (TAKES_URL | TAKES_CONFIG)) != 0)
 		return ctl_text_fail(
@@ -276,6 +298,8 @@ parse_option(struct ctl_args *args, size_t row, const char *value)
 		return add_stream(args, value);
 	case CTL_CONDITION:
 		return add_condition(member, r->name, value);
+	case CTL_FIELD:
+		return add_field(member, r->name, value);
 	}
 	return false;
 }

@@ -64,6 +64,13 @@
 
 struct conf;
 
+#define CTL_ARGS_FIELDS 32 /* of the data, and as many of the metadata */
+
+struct ctl_fields {
+	const char *pointers[CTL_ARGS_FIELDS];
+	size_t n;
+};
+
 struct ctl_option {
 	const char *name;  /* NULL: the end of the table */
 	const char *value; /* NULL: it takes none */
@@ -73,7 +80,8 @@ struct ctl_option {
 		CTL_NUMBER,
 		CTL_GROUP,
 		CTL_STREAM,
-		CTL_CONDITION
+		CTL_CONDITION,
+		CTL_FIELD
 	} kind;
 	size_t place;
 	uint64_t takes; /* 0: goes with every command */
@@ -93,11 +101,12 @@ struct ctl_args {
 	const char *streams[CTL_ARGS_STREAMS];
 	size_t nstreams;                          /* of --stream */
 	struct filter_conditions contains, where; /* each ends with a NUL */
+	struct ctl_fields fields, metadata_fields;
 	/* NULL: not given. */
 	const char *config, *full_name, *to, *partition, *cert, *key;
 	const char *url, *user, *passfile, *cacert, *type, *id, *since, *reader;
 	const char *until, *index, *category, *tag, *reason, *everywhere, *data;
-	const char *export, *timeline, *folder;
+	const char *export, *timeline, *folder, *value;
 	const char *token_file, *token_command, *of_account, *of_token;
 	int64_t expect;               /* -2: any version */
 	int64_t from, count, timeout; /* -1: not given */
@@ -105,7 +114,7 @@ struct ctl_args {
 	bool with_copies, with_groups, closed, skip_oversized, help, version;
 	bool ahead, rows, check, copy, cancel, no_wait, no_way_back;
 	bool hard, all, emit, track, once, disabled, with_streams, no_vote;
-	bool remove, force, append, remove_set_aside;
+	bool remove, force, append, remove_set_aside, personal;
 	bool works_offline; /* the command needs no running node */
 	bool needs_no_node; /* nor any node's settings */
 	bool is_completing; /* be quick, and ask for no password */
@@ -114,9 +123,9 @@ struct ctl_args {
 /*
  * Read it; it is reordered, and all points into it.  False: something in it is
  * wrong, and standard error says what.  A second, different value for an option
- * is wrong, but for --group, --stream, --contains and --where, which add up,
- * and for those that name the node and the account: there the last one counts,
- * with a notice.
+ * is wrong, but for --group, --stream, conditions and fields, which add up, and
+ * for those that name the node and the account: there the last one counts, with
+ * a notice.
  */
 bool ctl_args_read(struct ctl_args *, int argc, char **argv);
 
