@@ -56,6 +56,32 @@ export const erasing = {
     for (const name of names) assert.equal(await stored(name, 0), "");
   },
 
+  async "fields are erased after a preview, which names what stays"(v) {
+    const name = fresh("erased"), dialog = v.page.locator("dialog");
+    await writeEvent(name, { total: 5, address: MARKUP, note: `to ${MARKUP}` });
+    await writeEvent(name, { total: 7 });
+    await v.enter();
+    await v.go(`#/streams/${name}`);
+    await begin(v);
+    await press(v, "Erase only some fields…");
+    await v.page.getByLabel("Fields of the data").fill("/address");
+    await v.page.getByLabel("Replace them with").fill("gone");
+    assert.deepEqual(await v.hindrances(), []);
+    await press(v, "Preview");
+    await dialog.getByText("a string needs its quotes").waitFor();
+    await v.shot("erase-which-fields");
+    await v.page.getByLabel("Replace them with").fill("12345678901234567");
+    await press(v, "Preview");
+    for (const text of ['"address":12345678901234567', "its data has no /address", "in its data at /note"]) await dialog.getByText(text).waitFor();
+    assert.deepEqual(await v.hindrances(), []);
+    await v.shot("erase-fields");
+    await press(v, "Erase fields of 1 event");
+    await press(v, "Later");
+    assert.equal(await stored(name, 0), `{"total":5,"address":12345678901234567,"note":${JSON.stringify(`to ${MARKUP}`)}}`);
+    await v.go(`#/streams/${name}/0`);
+    await v.sees("Some of its fields");
+  },
+
   async "the question names projections and copies"(v) {
     const name = fresh("copied");
     await fill(name, 1);

@@ -1,23 +1,27 @@
-// Erasing an event, a stream's events, or those with a tag: a dry run, a confirmation, and then the offer of a purge.
+// Erasing an event, a stream's events, or those with a tag, or some of their fields: a dry run, a confirmation, and then the offer of a purge.
 
-import { command, isIn } from "../api.js";
+import { isIn, send } from "../api.js";
 import { confirmed, eventLink, field, h, notify, several } from "../dom.js";
 import { startPurge } from "../node/purge.js";
 import { bytes } from "../widgets/size.js";
+import { askForFields, findings } from "./erase_fields.js";
 
 /**
  * @typedef {{ stream: string, number?: number } | { tag: string }} Choice
  * @typedef {{ stream: string, number: number, projection: string | null }} Copy
- * @typedef {{ events: number, bytes: number, streams: number, alreadyErased: number, projections: string[], connectors?: string[], copies: Copy[], parked: object[], moreCopies: boolean }} Result
+ * @typedef {{ events: number, bytes: number, streams: number, alreadyErased: number, projections: string[], connectors?: string[], copies: Copy[], parked: object[], moreCopies: boolean } & import("./erase_fields.js").Survey} Result
  */
 
-/** @param {Choice} choice @param {{ dryRun?: boolean, reason?: string }} options @returns {Promise<Result>} */
-const request = async (choice, options) => (await command("POST", "/admin/erase", { ...choice, ...options })).json();
+/** @param {Choice} choice @param {{ dryRun?: boolean, reason?: string }} options @param {string} fields see askForFields(); empty: all @returns {Promise<Result>} */
+async function request(choice, options, fields) {
+  const body = `{${fields && `${fields},`}${JSON.stringify({ ...choice, ...options }).slice(1)}`;
+  return (await send("/admin/erase", { method: "POST", headers: { Accept: "application/json", "Content-Type": "application/json" }, body })).json();
+}
 
 /** @param {Choice} choice */
-function confirmation(choice) {
-  if ("tag" in choice) return `Erase all events with the tag ${choice.tag}?`;
-  return choice.number === undefined ? `Erase all events of ${choice.stream}?` : `Erase event ${choice.number} of ${choice.stream}?`;
+function subject(choice) {
+  if ("tag" in choice) return `all events with the tag ${choice.tag}`;
+  return choice.number === undefined ? `all events of ${choice.stream}` : `event ${choice.number} of ${choice.stream}`;
 }
 
 /** What may still hold the data. @param {Result} result */
@@ -31,28 +35,53 @@ function leftovers({ projections, connectors = [], copies, moreCopies }) {
   ];
 }
 
-/** @param {Choice} choice */
-async function erase(choice) {
-  const found = await request(choice, { dryRun: true });
-  if (found.events === 0) {
-    notify(found.alreadyErased > 0 ? "Everything is erased already." : "There is nothing to erase.");
-    return;
-  }
-  const reason = h("input", { autocomplete: "off" });
-  const isAgreed = await confirmed(confirmation(choice), [
-    h("p", null, `This removes the data and metadata of ${several(found.events, "event")} in ${several(found.streams, "stream")} (${bytes(found.bytes)}). `,
-      "Numbers, IDs, types and times stay. You cannot undo this."),
+/**
+ * Whether to erase, or else to ask for fields.
+ * @param {Choice} choice @param {Result} found @param {HTMLElement} reason @param {boolean} isPartial
+ */
+async function ask(choice, found, reason, isPartial) {
+  let wantsFields = false;
+  const events = several(found.events, "event"), what = isPartial ? "fields of " : "";
+  const narrow = h("button", { type: "button", onclick: () => { wantsFields = true; narrow.closest("dialog").close(); } }, "Erase only some fields…");
+  const isAgreed = await confirmed(`Erase ${what}${subject(choice)}?`, [
+    h("p", null, `This removes ${what || "the data and metadata of "}${events} in ${several(found.streams, "stream")} (${bytes(found.bytes)}). `,
+      isPartial ? "Everything else stays." : "Numbers, IDs, types and times stay.", " You cannot undo this."),
+    !isPartial && h("p", null, narrow),
+    findings(found, true),
     found.parked.length > 0 && h("p", null, `It also removes the reason from ${several(found.parked.length, "parked message")}.`),
     leftovers(found),
     field("Reason", reason, "Optional. It is kept in $erasures for good, so leave personal data out of it."),
-  ], `Erase ${several(found.events, "event")}`);
+  ], `Erase ${what}${events}`);
+  return { isAgreed, wantsFields };
+}
+
+/** @param {Choice} choice @param {string} [fields] @returns {Promise<void>} */
+async function erase(choice, fields = "") {
+  const found = await request(choice, { dryRun: true }, fields);
+  if (found.events === 0 && (found.skipped?.count ?? 0) > 0) {
+    if (await confirmed("No event would change", findings(found, true), "Choose other fields")) await eraseFields(choice);
+    return;
+  }
+  if (found.events === 0) {
+    notify(found.alreadyErased > 0 ? `${fields ? "These fields are" : "Everything is"} erased already.` : "There is nothing to erase.");
+    return;
+  }
+  const reason = h("input", { autocomplete: "off" });
+  const { isAgreed, wantsFields } = await ask(choice, found, reason, fields !== "");
+  if (wantsFields) await eraseFields(choice);
   if (!isAgreed) return;
-  const done = await request(choice, reason.value.trim() === "" ? {} : { reason: reason.value.trim() });
+  const done = await request(choice, reason.value.trim() === "" ? {} : { reason: reason.value.trim() }, fields);
   // The page shows the data still, so it is loaded again.
   window.dispatchEvent(new Event("hashchange"));
-  const purges = await confirmed(`Erased ${several(done.events, "event")}`,
-    [h("p", null, "Nobody can read the data any more, but it stays in the nodes' files until the next purge."), leftovers(done)], "Purge now", "Later");
+  const purges = await confirmed(`Erased ${fields && "fields of "}${several(done.events, "event")}`,
+    [h("p", null, "Nobody can read what was erased any more, but it stays in the nodes' files until the next purge."), findings(done, false), leftovers(done)], "Purge now", "Later");
   if (purges) await startPurge();
+}
+
+/** @param {Choice} choice */
+async function eraseFields(choice) {
+  const fields = await askForFields();
+  if (fields !== null) await erase(choice, fields);
 }
 
 /** Null for those who may not erase, and for system streams. @param {Choice} choice */

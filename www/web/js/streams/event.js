@@ -77,6 +77,7 @@ export async function eventView({ main, signal, args }) {
     fact("Event ID", h("code", null, entry.eventId ?? "—")),
     fact("Written", when(entry.updated), " ", h("small", { class: "dim exact" }, entry.updated)),
     fact("Position", positionOf(line.position, streamOf(entry).startsWith("$"))),
+    entry.hasErasedFields ? fact("Erased", "Some of its fields") : null,
     tags && fact("Tags", tags.links),
     isLink ? fact("Links to", eventLink(entry.streamId, entry.eventNumber)) : null,
     line.link && fact("Link's position", positionOf(line.link.position, true)),
