@@ -9,6 +9,7 @@ import pathlib
 import select
 import shutil
 import signal
+import struct
 import subprocess
 import time
 import uuid
@@ -18,10 +19,11 @@ import pytest
 
 from events import ADMIN, path
 from node import BUILD, Node, children, free_port, noise, use_tiny_segments, wait_until
-from residue import MARK, unpack
+from residue import MARK, QUEUE_MAGIC, queue_records, unpack
 
 SECONDS = 60
 WATCH_MS = 300  # a takeover needs six of these
+OBJECT_HEAD = 32  # bytes
 ZSTD = b"\x28\xb5\x2f\xfd"
 
 
@@ -48,13 +50,14 @@ class FolderBucket:
         return found
 
 
-def reveals_mark(data: bytes, depth: int = 2) -> bool:
-    """A snapshot's frame has pages, which have frames of blocks."""
-    at = -1
-    while depth > 0 and (at := data.find(ZSTD, at + 1)) >= 0:
-        if reveals_mark(unpack(data, at)[0], depth - 1):
-            return True
-    return MARK.encode() in data
+def parts_of_object(data: bytes, depth: int = 2) -> Iterator[bytes]:
+    """A snapshot's frame has pages, which have frames of blocks.  A segment's pages cut its frames apart."""
+    segment = data[OBJECT_HEAD:]
+    for view in [data, queue_records(segment)] if segment[12:16] == struct.pack("=I", QUEUE_MAGIC) else [data]:
+        yield view
+        at = -1
+        while depth > 0 and (at := view.find(ZSTD, at + 1)) >= 0:
+            yield from parts_of_object(unpack(view, at)[0], depth - 1)
 
 
 def run_rillctl(*arguments: object, **options) -> subprocess.CompletedProcess:
@@ -251,7 +254,8 @@ class Site:
         return json.loads(unpack(self.bucket.objects()["catalog"], 32)[0])
 
     def keys_with_mark(self) -> list[str]:
-        return [key for key, data in self.bucket.objects().items() if reveals_mark(data)]
+        return [key for key, data in self.bucket.objects().items()
+                if any(MARK.encode() in part for part in parts_of_object(data))]
 
 
 @pytest.fixture
