@@ -375,3 +375,18 @@ def test_an_erasure_by_tag_is_known_after_a_purge_has_dropped_its_list(site: Sit
     succeeded(ctl(node, "restore", site.top / "nightly", "--stream", ORDER))
     assert site.catalog()["erasures"] == [] and "private" not in values(node, ORDER)
     assert values(node, ORDER)[-1] == "other"
+
+
+@pytest.mark.parametrize("is_scavenged_first", [False, True])
+def test_erased_fields_stay_erased_and_the_rest_comes_back(site: Site, is_scavenged_first: bool) -> None:
+    node = site.new_node()
+    node.start()
+    write(node, ORDER, {"address": "Storgatan", "total": 1})
+    succeeded(ctl(node, "backup", site.top / "nightly"))
+    succeeded(ctl(node, "restore", site.top / "nightly", "--stream", ORDER, "--as", "order-2"))
+    steps = [lambda: erase(node, stream=ORDER, fields=["/v/address"]), lambda: (delete(node, ORDER), scavenge(node))]
+    for step in steps[::-1] if is_scavenged_first else steps:
+        step()
+    for target in ORDER, "order-2":
+        succeeded(ctl(node, "restore", site.top / "nightly", "--stream", ORDER, *["--as", target] * (target != ORDER)))
+        assert values(node, target) == [{"address": None, "total": 1}]

@@ -175,6 +175,21 @@ def test_a_restored_store_that_takes_over_erases_what_was_erased_since_its_resto
     assert sum(line["data"]["events"] for line in read(restored, "$erasures")) == 39
 
 
+def test_a_restored_store_that_takes_over_loses_the_same_fields_and_no_more(site: Site) -> None:
+    live = site.shipper()
+    moment = write(live, "customer", *[{"a": 1, "b": 2, "c": 3}] * 3)
+    await_shipped(live)
+    restored = site.new_node(backup_url=site.bucket.url)
+    succeeded(site.try_restore(restored, "--until", moment))
+    for more in {"fields": ["/v/a"]}, {"number": 1, "fields": [{"field": "/v/b", "value": 0}]}, {"number": 2}:
+        erase(live, stream="customer", **more)
+    await_shipped(live)
+    live.stop()
+    restored.start()
+    await_log(restored, "since the restore: events=")
+    assert values(restored, "customer") == [{"a": None, "b": 2, "c": 3}, {"a": None, "b": 0, "c": 3}, None]
+
+
 def test_an_original_that_returns_and_is_chosen_inherits_no_erasure_of_a_copy(site: Site) -> None:
     live = site.shipper()
     write(live, "customer", "first")

@@ -113,6 +113,11 @@ def test_engine_version_2_waits_for_a_member_of_0_5(make_lab: Callable[..., Lab]
                    "create a projection of engine version 2", oldest.listen)
 
 
+def test_erasing_fields_waits_for_a_member_of_0_5(make_lab: Callable[..., Lab]) -> None:
+    oldest = start_mixed(lab := make_lab(**CALM), "0.5")
+    assert_refused(ask(lab.master, "POST", "/admin/erase", {"stream": "s", "fields": ["/a"]}), 409, "erase fields", oldest.listen)
+
+
 def test_skips_and_forced_resets_wait_for_a_member_of_0_5(make_lab: Callable[..., Lab], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("RILL_CONNECTOR_KEY", 32 * "k")
     oldest = start_mixed(lab := make_lab(**CALM), "0.5")

@@ -506,3 +506,15 @@ def test_any_damage_is_named_and_repaired(tmp_path: pathlib.Path, monkeypatch: p
     used, first = damage_runs.UsedStore(tmp_path), int(os.environ.get("RILL_SEED", "1"))
     for seed in range(first, first + int(os.environ.get("RILL_DAMAGES", "12"))):
         damage_runs.run(used, seed)
+
+
+def test_a_backup_brings_no_erased_field_back_and_takes_no_other(node: Node, tmp_path: pathlib.Path) -> None:
+    write(node, "person-1", {"address": "Storgatan", "total": 1}, {"total": 2})
+    fill(node, "order-1", 100)
+    succeeded(ctl(node, "backup", tmp_path / "backup"))
+    erase(node, stream="person-1", fields=["/v/address"])
+    close_segment(node)
+    node.stop()
+    flip(segments(node)[0], 2 * PAGE + 100)
+    repair(node, tmp_path / "backup")
+    assert values(node, "person-1") == [{"address": None, "total": 1}, {"total": 2}]

@@ -100,3 +100,29 @@ def test_streams_and_options_are_completed(node, name):
     fill(node, name, 1)
     assert offered(node, f"erase {name[:-1]}", name[:-1]) == [name]
     assert {"--all", "--tag", "--reason", "--dry-run"} <= set(offered(node, "erase --", "--"))
+
+
+def test_fields_are_shown_before_and_after_and_then_erased(node, name):
+    write(node, name, [event({"to": "Storgatan", "note": "at Storgatan"}, metadata={"ip": "10.0.0.1"}), event()])
+    words = "erase", name, "--all", "--field", "/to", "--metadata-field", "/ip", "--value", "1.10"
+    assert said(admin(node, *words, "--dry-run"))[:10] == [
+        f"data            0@{name}, tested",
+        '  before        {"to": "Storgatan", "note": "at Storgatan"}',
+        '  after         {"to": 1.10, "note": "at Storgatan"}',
+        f"metadata        0@{name}, tested", '  before        {"ip": "10.0.0.1"}', '  after         {"ip": 1.10}',
+        f"skipped         1@{name}, tested: its data has no /to",
+        f"skipped         1@{name}, tested: its metadata has no /ip",
+        f"left over       0@{name}, tested: an erased value stays in its data, at /note",
+        "events          1"]
+    assert said(admin(node, *words))[-1] == PURGE
+    assert data_of(node, name) == ['{"to": 1.10, "note": "at Storgatan"}', "{}"]
+
+
+@pytest.mark.parametrize("words, sentence", [
+    (["--field", "customer.address"], "JSON Pointer"), (["--field", ""], "JSON Pointer"),
+    (["--field", "/n", "--value", "gone"], "needs its quotes"), (["--value", "0"], "goes with --field"),
+    (["--field", "/n", "--personal"], "either")])
+def test_a_mistake_in_the_fields_erases_nothing(node, name, words, sentence):
+    fill(node, name, 1)
+    done = admin(node, "erase", name, "--all", *words)
+    assert (done.returncode, data_of(node, name)) == (64, ['{"n": 0}']) and sentence in str(done.stderr)

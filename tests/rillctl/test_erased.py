@@ -6,7 +6,7 @@ import types
 import pytest
 
 from erasing import ERASED, erase, lines, redacted
-from events import fill, new_id, started
+from events import event, fill, new_id, started, write
 from migration import migrate
 from node import Node, rillctl
 
@@ -71,3 +71,30 @@ def test_a_move_goes_on_after_erasures_on_both_sides(target, tmp_path):
         migrate(target, old)
     assert [line["data"] for line in lines(target, "order-1")] == ["", {"n": 0}]
     assert len(lines(target, "$erasures")) == 2
+
+
+def test_an_import_brings_along_the_fields_that_were_erased_and_brings_none_back(target, tmp_path):
+    with started(Node(tmp_path / "source", password_cost=1)) as source:
+        write(source, "order-1", [event({"a": "Ann", "b": ["Bob", 1], "c": "Cy", "n": 2})])
+        for fields in [], [{"field": "/a", "value": "-"}, "/b/0"]:
+            if fields:
+                erase(source, stream="order-1", fields=fields)
+            (tmp_path / "all").write_text(run(source, "export"))
+            run(target, "import", tmp_path / "all")
+            assert lines(target, "order-1") == lines(source, "order-1")
+    erase(target, stream="order-1", fields=[{"field": "/c", "value": "-"}])
+    run(target, "import", tmp_path / "all")
+    assert lines(target, "order-1")[0]["data"] == {"a": "-", "b": [None, 1], "c": None, "n": 2}
+    run(target, "verify")
+
+
+@pytest.mark.parametrize("scheme", ["http://{}:{}", "esdb://{}:{}?tls=false"])
+def test_a_move_follows_an_erasure_of_fields(target, tmp_path, scheme):
+    with started(Node(tmp_path / "source", password_cost=1)) as source:
+        old = types.SimpleNamespace(url=scheme.format(source.host, source.port))
+        write(source, "order-1", [event({"a": "Ann", "n": n}) for n in range(2)])
+        for number in 0, 1:
+            erase(source, stream="order-1", number=number, fields=[{"field": "/a", "value": "-"}])
+            migrate(target, old)
+            assert lines(target, "order-1") == lines(source, "order-1")
+        assert ", 0 differ" in migrate(target, old, "--verify")

@@ -13,8 +13,8 @@ from authority import Authority
 from connectors import FILTER, SECONDS, Connector, ask, encoded
 from destinations import PASSWORD, Postgres, output_of
 from erasing import erase
-from events import fill, started
-from node import BUILD, SOURCE, Node, wait_until
+from events import ADMIN, fill, set_metadata, started
+from node import BUILD, SOURCE, Node, rillctl, wait_until
 
 
 def summing(connector: Connector, postgres: Postgres) -> Connector:
@@ -197,3 +197,36 @@ def test_the_manuals_commands_give_a_read_model(tmp_path: pathlib.Path, postgres
         run("\n".join(["set -e", *before]))
         wait_until(lambda: postgres.rows("SELECT to_regclass('orders')") == ["orders"] and run(query).split() == printed.split(),
                    SECONDS, "the row is there")
+
+
+@pytest.mark.parametrize("is_scavenged", [False, True])
+def test_the_table_loses_erased_fields_and_keeps_the_rest(connector: Connector, postgres: Postgres, is_scavenged: bool) -> None:
+    stream = f"{connector.id}-a"
+    connector.append({"to": "Åre", "n": 1}, metadata={"ip": "10.0.0.1"})
+    connector.append({"to": "Lund", "n": "\0"})
+    connector.append(None, dataBase64="AP8K")
+    connector.create(postgres.settings).start("/start/0").await_status(delivered=3)
+    if is_scavenged:
+        set_metadata(connector.node, stream, {"$tb": 2}, ADMIN)
+        assert rillctl(connector.node.data / "run/rill.json", "scavenge")[0] == 0
+    erase(connector.node, stream=stream, fields=["/to", {"field": "/ip", "in": "metadata", "value": "é"}])
+    wanted = ['{"n": 1, "to": null}|{"ip": "é"}|', r'||{"to": null, "n": "\\u0000"}', r"||\000\377"]
+    query = f"SELECT data, metadata, rtrim(encode(raw_data, 'escape'), E'\\n') FROM rill_{connector.id} ORDER BY position"
+    wait_until(lambda: postgres.rows(query) == wanted, SECONDS, "the table has followed")
+
+
+def test_an_erasure_of_fields_has_a_section_of_its_own(connector: Connector, postgres: Postgres) -> None:
+    connector.create({**postgres.settings, "sql": f"""
+        CREATE TABLE {connector.id} (number bigint, address text, total int);
+        -- on: tested
+        INSERT INTO {connector.id} VALUES (@$number, @address, @total);
+        -- on: $erased
+        DELETE FROM {connector.id} WHERE number = @$number;
+        -- on: $fieldsErased
+        UPDATE {connector.id} SET address = NULL WHERE number = @$number"""}).start()
+    for _ in range(3):
+        connector.append({"address": "Lund", "total": 5})
+    connector.await_status(delivered=3)
+    erase(connector.node, stream=f"{connector.id}-a", number=0, fields=["/address"])
+    erase(connector.node, stream=f"{connector.id}-a", number=1)
+    wait_until(lambda: postgres.rows(f"TABLE {connector.id} ORDER BY 1") == ["0||5", "2|Lund|5"], SECONDS, "it has followed")
