@@ -326,12 +326,15 @@ erase_fields(const struct table_copy *c, struct record *erased)
 	return is_ok;
 }
 
-/* A transformation may have put the fields anywhere, so then all goes. */
+/*
+ * A transformation may have put the fields anywhere, so then all goes.  One
+ * that is turned off may have written the row.
+ */
 static bool
 erase_rows(const struct table_copy *c, struct record *erased)
 {
 	if (erased->fields.n > 0 &&
-	    !setting_is(c->db->run->settings, "transformer:enabled", "true"))
+	    *setting_text(c->db->run->settings, "transformer:function") == '\0')
 		return erase_fields(c, erased);
 	return database_drop_rows(query_rows(c, erased,
 	    xasprintf("UPDATE %s SET data = NULL, metadata = '" ERASURE_METADATA

@@ -6,6 +6,7 @@
 #include "connector/postgres/database.h"
 #include "connector/postgres/value.h"
 #include "lib/json/string.h"
+#include "store/events/field_erasure.h"
 
 #define ESCAPE_LENGTH 6 /* of \u0000 */
 
@@ -71,6 +72,20 @@ number_value(struct record *r, int64_t n)
 }
 
 static struct value
+pointers_value(struct record *r)
+{
+	struct buf pointers = {0};
+	struct value v = {.kind = JSON_KIND_NULL};
+
+	field_list_print_pointers(&pointers, r->fields);
+	if (!buf_failed(&pointers))
+		v = (struct value){.kind = JSON_KIND_ARRAY,
+		    .text = record_keep(r, buf_slice(&pointers))};
+	buf_fini(&pointers);
+	return v;
+}
+
+static struct value
 built_in_value(struct record *r, struct slice name)
 {
 	const size_t dash = slice_find(r->stream, '-');
@@ -86,6 +101,8 @@ built_in_value(struct record *r, struct slice name)
 		return text_value(r->event.type);
 	if (slice_is(name, "$created"))
 		return text_value(r->time);
+	if (slice_is(name, "$fields"))
+		return pointers_value(r);
 	if (slice_is(name, "$number"))
 		return r->is_deleted ||
 			       (r->is_gone && r->last_number != r->event.number)

@@ -117,6 +117,15 @@ json_pointer_each(struct json_value document, struct slice pointer,
 	return !s.has_failed;
 }
 
+/* The name of an array's element is empty. */
+static bool
+next_child(struct json_iter *it, struct slice *name, struct json_value *v)
+{
+	*name = slice("", 0);
+	return it->kind == JSON_KIND_OBJECT ? json_iter_member(it, name, v)
+					    : json_iter_next(it, v);
+}
+
 /* rest is as for select_below(). */
 static bool
 visit_below(struct json_value v, struct slice rest, json_pointer_visit_f *each,
@@ -127,7 +136,7 @@ visit_below(struct json_value v, struct slice rest, json_pointer_visit_f *each,
 	struct slice segment, name;
 	struct json_iter it;
 	int64_t i = 0, wanted = -1;
-	bool is_found = kind == JSON_KIND_NULL, takes_all;
+	bool has_segment = kind == JSON_KIND_NULL, is_whole = true, takes_all;
 
 	if (rest.p == NULL) {
 		each(arg, v);
@@ -136,15 +145,15 @@ visit_below(struct json_value v, struct slice rest, json_pointer_visit_f *each,
 	segment = unescape_segment(raw, slice_take(&rest, '/'));
 	takes_all = kind == JSON_KIND_ARRAY && slice_is(segment, "*");
 	json_iter_init(&it, v);
-	while (kind == JSON_KIND_OBJECT && json_iter_member(&it, &name, &v))
-		if (json_says(name, segment))
-			is_found |= visit_below(v, rest, each, arg);
-	if (kind == JSON_KIND_ARRAY &&
-	    (takes_all || json_int(segment, &wanted)))
-		for (; json_iter_next(&it, &v); i++)
-			if (takes_all || i == wanted)
-				is_found |= visit_below(v, rest, each, arg);
-	return is_found || (takes_all && i == 0);
+	if (kind == JSON_KIND_ARRAY)
+		json_int(segment, &wanted);
+	for (; next_child(&it, &name, &v); i++)
+		if (kind == JSON_KIND_OBJECT ? json_says(name, segment)
+					     : takes_all || i == wanted) {
+			has_segment = true;
+			is_whole &= visit_below(v, rest, each, arg);
+		}
+	return is_whole && (has_segment || takes_all);
 }
 
 bool
@@ -160,15 +169,6 @@ struct comparison {
 	void *arg;
 	struct buf pointer;
 };
-
-/* The name of an array's element is empty. */
-static bool
-next_child(struct json_iter *it, struct slice *name, struct json_value *v)
-{
-	*name = slice("", 0);
-	return it->kind == JSON_KIND_OBJECT ? json_iter_member(it, name, v)
-					    : json_iter_next(it, v);
-}
 
 static bool
 have_same_children(struct json_value a, struct json_value b)

@@ -31,8 +31,8 @@ bool json_pointer_each(struct json_value document, struct slice pointer,
 
 /*
  * Call a function with each value that a valid pointer selects, in the order of
- * the text, also with all members of the same name.  False: it selects nothing,
- * and passes no null or empty array where something might have been.
+ * the text, also with all members of the same name.  False: somewhere a value
+ * other than null lacks the next segment.
  */
 typedef void json_pointer_visit_f(void *arg, struct json_value);
 bool json_pointer_visit(struct json_value document, struct slice pointer,

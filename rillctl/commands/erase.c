@@ -10,7 +10,6 @@
 #include <string.h>
 #include <sysexits.h>
 
-#include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/json/object.h"
 #include "lib/json/pointer.h"
@@ -66,6 +65,7 @@ read_number(const char *text)
 		   : -1;
 }
 
+/* The first field begins the request. */
 static bool
 add_fields(struct buf *list, const struct ctl_fields *fields, const char *in,
     struct slice value)
@@ -81,8 +81,8 @@ add_fields(struct buf *list, const struct ctl_fields *fields, const char *in,
 			    "\"%s\" is not a field: write a JSON Pointer, such "
 			    "as /customer/address",
 			    pointer.p);
-		buf_add_str(
-		    list, list->n == 0 ? "[{\"field\":" : ",{\"field\":");
+		buf_add_str(list, list->n == 0 ? "{\"fields\":[{" : ",{");
+		buf_add_str(list, "\"field\":");
 		json_quote(list, pointer);
 		buf_add_str(list, in);
 		if (!slice_is(value, "null")) {
@@ -96,34 +96,45 @@ add_fields(struct buf *list, const struct ctl_fields *fields, const char *in,
 
 /* The list is built as text, so that a value keeps its bytes. */
 static int
-send_with_fields(struct ctl_remote *r, json_t *request)
+send_with_fields(struct ctl_remote *r, const char *request)
 {
 	const struct ctl_args *args = r->args;
-	char *rest = json_dumps(request, JSON_COMPACT);
-	struct buf list = {0};
+	struct buf body = {0};
 	struct json_value value;
 	int status = EX_USAGE;
 
-	json_decref(request);
-	if (rest == NULL) {
-		status = ctl_text_fail(
-		    EX_DATAERR, "the arguments must be valid UTF-8");
-	} else if (!json_parse(&value,
-		       slice_str(args->value != NULL ? args->value : "null"),
-		       NULL)) {
-		ctl_text_fail(0, "--value takes JSON, so a string needs its "
-				 "quotes, as in --value '\"erased\"'");
-	} else if (add_fields(&list, &args->fields, "", value.text) &&
-		   add_fields(&list, &args->metadata_fields,
-		       ",\"in\":\"metadata\"", value.text)) {
-		char *body = xasprintf(
-		    "{\"fields\":%.*s],%s", (int)list.n, list.p, rest + 1);
-
-		status = ctl_remote_send(r, "POST", ROUTE, slice_str(body));
-		free(body);
+	if (!json_parse(&value,
+		slice_str(args->value != NULL ? args->value : "null"), NULL))
+		return ctl_text_fail(EX_USAGE,
+		    "--value takes JSON, so a string needs its "
+		    "quotes, as in --value '\"erased\"'");
+	if (add_fields(&body, &args->fields, "", value.text) &&
+	    add_fields(&body, &args->metadata_fields, ",\"in\":\"metadata\"",
+		value.text)) {
+		buf_printf(&body, "],%s", request + 1);
+		status =
+		    buf_failed(&body)
+			? ctl_text_fail(EX_OSERR, "out of memory")
+			: ctl_remote_send(r, "POST", ROUTE, buf_slice(&body));
 	}
-	buf_fini(&list);
-	free(rest);
+	buf_fini(&body);
+	return status;
+}
+
+/* It frees the request. */
+static int
+send_request(struct ctl_remote *r, json_t *request)
+{
+	char *text =
+	    has_fields(r->args) ? json_dumps(request, JSON_COMPACT) : NULL;
+	int status;
+
+	if (!has_fields(r->args) || request == NULL)
+		return ctl_remote_send_json(r, "POST", ROUTE, request);
+	status = text != NULL ? send_with_fields(r, text)
+			      : ctl_text_fail(EX_OSERR, "out of memory");
+	json_decref(request);
+	free(text);
 	return status;
 }
 
@@ -245,6 +256,16 @@ print_change(const json_t *change)
 	}
 }
 
+static const char *
+describe_absence(const json_t *finding)
+{
+	if (object_has_text(finding, "why", "notJson"))
+		return "is not JSON, so it keeps any";
+	return object_has_text(finding, "why", "notInAll")
+		   ? "has elements without"
+		   : "has no";
+}
+
 static void
 print_skipped(const json_t *finding)
 {
@@ -253,10 +274,8 @@ print_skipped(const json_t *finding)
 		puts(": $settings names no fields of this type");
 		return;
 	}
-	printf(object_has_text(finding, "why", "notJson")
-		   ? ": its %s is not JSON, so it keeps any "
-		   : ": its %s has no ",
-	    ctl_text_of(finding, "in"));
+	printf(": its %s %s ", ctl_text_of(finding, "in"),
+	    describe_absence(finding));
 	ctl_text_print(stdout, slice_str(ctl_text_of(finding, "field")));
 	putchar('\n');
 }
@@ -310,7 +329,7 @@ print_survey(const json_t *result, bool is_dry_run)
 		printf(LABEL, "index");
 		ctl_text_print(stdout,
 		    slice(json_string_value(each), json_string_length(each)));
-		puts("; finds these events by no value until \"rillctl indexes "
+		puts("; leaves these events out until \"rillctl indexes "
 		     "rights\" fills it anew");
 	}
 }
@@ -348,17 +367,13 @@ ctl_erase(struct ctl_remote *r)
 	const struct ctl_args *args = r->args;
 	int status = check_choice(args);
 	long long number = -1;
-	json_t *request;
 
 	if (status != EX_OK)
 		return status;
 	if (args->nwords > 1 && (number = read_number(args->words[1])) < 0)
 		return ctl_text_fail(
 		    EX_USAGE, "\"%s\" is not an event number", args->words[1]);
-	request = make_request(args, number);
-	status = has_fields(args)
-		     ? send_with_fields(r, request)
-		     : ctl_remote_send_json(r, "POST", ROUTE, request);
+	status = send_request(r, make_request(args, number));
 	if (status != EX_OK)
 		return status;
 	if (!json_is_integer(json_object_get(r->document, "events")))

@@ -303,7 +303,10 @@ read_parameter(struct sql_reader *r)
 		    "@%.*s needs a line such as \"-- on: order-placed\" before "
 		    "its statement.",
 		    (int)name.n, name.p);
-	if (name.p[0] == '$' && !is_built_in(name))
+	if (name.p[0] == '$' && !is_built_in(name) &&
+	    !(slice_is(name, "$fields") &&
+		json_object_get(json_object_get(r->section, "types"),
+		    SQL_ON_FIELDS) != NULL))
 		return connector_refuse(r->why,
 		    "There is no parameter @%.*s. Use @$stream, @$key, "
 		    "@$number, @$position, @$type, @$id, @$created, @$data or "

@@ -123,7 +123,11 @@ field_lists_check(struct json_value lists, struct json_fault *fault)
 		    "{\"order-placed\": [\"/customer/address\"]}, of at most "
 		    "64000 bytes");
 	for (json_iter_init(&it, lists); json_iter_member(&it, &type, &list);)
-		if (!field_list_check(list, fault))
+		if (slice_is(type, "*"))
+			return refuse(fault,
+			    (size_t)(type.p - lists.text.p) - 1,
+			    "an event type is not a pattern: name each one");
+		else if (!field_list_check(list, fault))
 			return refuse(fault,
 			    fault->at + (size_t)(list.text.p - lists.text.p),
 			    fault->why);
@@ -159,6 +163,36 @@ field_list_for(struct slice fields, struct slice type)
 		if (json_says(name, type))
 			return list.text;
 	return slice("", 0);
+}
+
+static void
+add_pointers(struct buf *b, size_t start, struct json_value fields)
+{
+	struct erased_field f;
+	struct json_value v;
+	struct json_iter it;
+	struct slice type;
+
+	json_iter_init(&it, fields);
+	while (
+	    fields.kind == JSON_KIND_OBJECT && json_iter_member(&it, &type, &v))
+		add_pointers(b, start, v);
+	while (fields.kind == JSON_KIND_ARRAY && json_iter_next(&it, &v))
+		if (read_field(&f, v) == NULL) {
+			buf_add_str(b, b->n > start ? "," : "");
+			json_quote(b, f.pointer);
+		}
+}
+
+void
+field_list_print_pointers(struct buf *b, struct slice fields)
+{
+	struct json_value v;
+
+	buf_add_char(b, '[');
+	if (json_parse(&v, fields, NULL))
+		add_pointers(b, b->n, v);
+	buf_add_char(b, ']');
 }
 
 static bool
@@ -250,6 +284,7 @@ struct replacement {
 	struct field_erasure *erasure;
 	struct slice value;
 	struct slice rest; /* of the part: what is not in the scratch yet */
+	bool has_selected;
 };
 
 /* A json_pointer_visit_f. */
@@ -260,6 +295,7 @@ replace_value(void *arg, struct json_value old)
 	struct field_erasure *x = r->erasure;
 	const size_t at = (size_t)(old.text.p - r->rest.p);
 
+	r->has_selected = true;
 	if (old.kind == JSON_KIND_NULL || slice_eq(old.text, r->value))
 		return;
 	buf_add(&x->scratch, r->rest.p, at);
@@ -270,23 +306,35 @@ replace_value(void *arg, struct json_value old)
 		x->on_value(x->arg, old);
 }
 
+static void
+count_missing(struct field_erasure *x, const struct erased_field *f,
+    enum field_absence why)
+{
+	x->missing++;
+	if (x->on_missing != NULL)
+		x->on_missing(x->arg, f, why);
+}
+
 static enum err
 erase_field(
     struct field_erasure *x, const struct erased_field *f, struct slice *part)
 {
-	struct replacement r = {x, f->value, *part};
+	struct replacement r = {x, f->value, *part, false};
 	struct buf *kept = &x->parts[f->in_metadata], spare;
 	struct json_value v;
-	const bool is_json = json_parse(&v, encoding_skip_bom(*part), NULL);
+	bool is_whole, is_found;
 
-	buf_reset(&x->scratch);
-	if (!is_json || !json_pointer_visit(v, f->pointer, replace_value, &r)) {
-		x->missing++;
-		if (x->on_missing != NULL)
-			x->on_missing(x->arg, f, is_json || part->n == 0);
+	if (!json_parse(&v, encoding_skip_bom(*part), NULL)) {
+		count_missing(
+		    x, f, part->n > 0 ? FIELD_NOT_JSON : FIELD_NOT_THERE);
 		return ERR_OK;
 	}
-	x->found++;
+	buf_reset(&x->scratch);
+	is_whole = json_pointer_visit(v, f->pointer, replace_value, &r);
+	x->found += is_found = r.has_selected || (is_whole && x->was_marked);
+	if (!is_whole || !is_found)
+		count_missing(
+		    x, f, is_found ? FIELD_NOT_IN_ALL : FIELD_NOT_THERE);
 	if (r.rest.n == part->n)
 		return ERR_OK;
 	buf_add_slice(&x->scratch, r.rest);
@@ -315,6 +363,7 @@ field_erasure_apply(
 
 	x->found = x->missing = x->bytes = 0;
 	x->has_changed = false;
+	x->was_marked = (ev->flags & EVENT_FIELDS_ERASED) != 0;
 	if (list.n > 0 && !json_parse(&v, list, NULL))
 		return ERR_CORRUPT;
 	for (json_iter_init(&it, v); e == ERR_OK && json_iter_next(&it, &v);) {

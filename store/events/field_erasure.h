@@ -43,6 +43,9 @@ bool field_list_is_whole(struct slice);
 /* The list that these fields have for a type, borrowed; empty: none. */
 struct slice field_list_for(struct slice fields, struct slice type);
 
+/* Add a JSON array of the pointers in some fields. */
+void field_list_print_pointers(struct buf *, struct slice fields);
+
 /* Have the list in a buf, which may be empty, go on with another. */
 void field_list_merge(struct buf *list, struct slice later);
 
@@ -62,19 +65,31 @@ struct erased_field {
 	char raw[JSON_POINTER_MAX];
 };
 
+enum field_absence {
+	FIELD_NOT_THERE,
+	FIELD_NOT_IN_ALL, /* only some of an array's elements have it */
+	FIELD_NOT_JSON
+};
+
 /* All zero at first, but for the optional callbacks.  It can be reused. */
 struct field_erasure {
 	void (*on_value)(void *arg, struct json_value erased);
 	void (*on_missing)(
-	    void *arg, const struct erased_field *, bool is_json);
+	    void *arg, const struct erased_field *, enum field_absence);
 	void *arg;
 
-	/* Of the last event.  A field counts as found also below a null. */
+	/*
+	 * Of the last event; a field can count in both.  If the event had lost
+	 * fields before, one below a null is found, since it may have gone
+	 * then.
+	 */
 	size_t found, missing;
 	size_t bytes; /* of the erased values */
 	bool has_changed;
 
-	struct buf parts[2], scratch; /* private */
+	/* Private. */
+	struct buf parts[2], scratch;
+	bool was_marked;
 };
 
 /*

@@ -147,23 +147,29 @@ names_cause(const struct traces *t, struct json_value metadata)
 	       is_cause(t, id);
 }
 
-/* Whether it says no more than where an event comes from. */
-static bool
-is_only_provenance(struct json_value metadata)
+bool
+traces_is_provenance(struct slice name)
 {
 	static const char *const keys[] = {
 	    "$causedBy", "$s", "$c", "$p", "$v", "$projection"};
-	const size_t n = ARRAY_SIZE(keys);
+	size_t i = 0;
+
+	while (i < ARRAY_SIZE(keys) && !slice_is(name, keys[i]))
+		i++;
+	return i < ARRAY_SIZE(keys);
+}
+
+static bool
+is_only_provenance(struct json_value metadata)
+{
 	struct json_value v;
 	struct json_iter it;
 	struct slice name;
-	size_t i = 0;
 
-	json_iter_init(&it, metadata);
-	while (i < n && json_iter_member(&it, &name, &v))
-		for (i = 0; i < n && !slice_is(name, keys[i]); i++)
-			continue;
-	return i < n;
+	for (json_iter_init(&it, metadata); json_iter_member(&it, &name, &v);)
+		if (!traces_is_provenance(name))
+			return false;
+	return true;
 }
 
 static void

@@ -61,6 +61,9 @@ void traces_add(void *traces, const struct entry *);
 /* Whether an event was added, or found to be a copy. */
 bool traces_has(const struct traces *, struct slice stream, int64_t number);
 
+/* Whether a member of the metadata only says where an event comes from. */
+bool traces_is_provenance(struct slice name);
+
 /* Find the copies: once, after the last event was added. */
 void traces_search(struct traces *);
 

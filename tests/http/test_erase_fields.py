@@ -90,6 +90,24 @@ def test_a_dry_run_shows_the_change_and_passes_nothing_over(node: Node, name: st
     assert (done["changes"]["listed"], done["skipped"], done["leftovers"]) == ([], found["skipped"], found["leftovers"])
 
 
+@pytest.mark.parametrize("items, why, counts", [
+    ([{"note": 1}, {"Note": 2}], ["notInAll"], (1, 0)), ([{"note": 1}, None], [], (1, 0)),
+    ([None, {"Note": 2}], ["noField"], (0, 0)), (None, ["noField"], (0, 0)), ([{"note": None}], [], (0, 1))])
+def test_elements_without_the_field_are_named(node: Node, name: str, items: list | None, why: list, counts: tuple) -> None:
+    write(node, name, [event({"items": items})])
+    found = erase(node, stream=name, fields=["/items/*/note"], dryRun=True)
+    assert ([each["why"] for each in found["skipped"]["listed"]], (found["events"], found["alreadyErased"])) == (why, counts)
+
+
+@pytest.mark.parametrize("value, other, is_found", [
+    ("Ann", "Dear Ann,", True), ("Ann", "Annual", False), (7, 7, True), (7, 1.7, False), (46701234, "tel46701234", True),
+    ({"ann@example.com": 1}, "ann@example.com", True), ({"street": True}, "street", False),
+    ("Åsgatan 1", json.dumps(["Åsgatan 1"]), True)])
+def test_a_value_is_found_in_other_forms(node: Node, name: str, value: object, other: object, is_found: bool) -> None:
+    write(node, name, [event({"to": value, "other": other})])
+    assert erase(node, stream=name, fields=["/to"], dryRun=True)["leftovers"]["count"] == is_found
+
+
 @pytest.mark.parametrize("more, sentence", [
     ({"fields": None}, "must be an array"), ({"fields": []}, "not empty"), ({"fields": "/total"}, "must be an array"),
     ({"fields": ["customer.address"]}, "JSON Pointer"), ({"fields": [""]}, "JSON Pointer"),
@@ -114,6 +132,8 @@ def test_settings_name_the_personal_fields_of_each_type(node: Node, name: str) -
     write(node, name, [event(ORDER, "placed"), event({"iban": "SE45"}, "paid"), event(ORDER, "noted")])
     set_rules(node)
     assert_refused(ask(node, {"stream": name, "personal": True}), 400, "names no personal fields")
+    set_rules(node, settings={"$personalFields": {"placed": ["/Customer/address"]}})
+    assert_refused(ask(node, {"stream": name, "personal": True}), 400, "None of these events has")
     set_rules(node, settings={"$personalFields": {"placed": ADDRESS, "paid": [{"field": "/iban", "value": ""}]}})
     done = erase(node, stream=name, personal=True)
     assert [line["data"] for line in lines(node, name)] == [FORGOTTEN, {"iban": ""}, ORDER]
@@ -122,7 +142,7 @@ def test_settings_name_the_personal_fields_of_each_type(node: Node, name: str) -
 
 @pytest.mark.parametrize("settings, sentence", [
     ({"$personalFields": ADDRESS}, "must be an object"), ({"$personalFields": {"placed": ["address"]}}, "JSON Pointer"),
-    ({"$personalField": {"placed": ADDRESS}}, "$personalFields")])
+    ({"$personalFields": {"*": ADDRESS}}, "not a pattern"), ({"$personalField": {"placed": ADDRESS}}, "$personalFields")])
 def test_settings_without_an_effect_are_refused(node: Node, settings: dict, sentence: str) -> None:
     assert_refused(post(node, path("$settings"), [event(settings)], ADMIN), 400, sentence)
 
@@ -154,28 +174,32 @@ def test_a_compiled_index_finds_it_only_by_kept_values(node: Node, name: str) ->
     assert_sound(node)
 
 
-def test_a_computed_index_finds_it_by_no_value_until_it_is_refilled(node: Node, name: str, tmp_path: pathlib.Path) -> None:
+def test_a_computed_index_leaves_it_out_until_it_is_refilled(node: Node, name: str, tmp_path: pathlib.Path) -> None:
     (password := tmp_path / "password").write_text("changeit")
     index = make_index(node, name, computed)
     assert index.name in erase(node, stream=name, number=0, fields=["/city"])["indexes"]
-    assert (index.numbers(":city=Lund"), index.numbers()) == ([1], [0, 1])
+    assert (index.numbers(":city=Lund"), index.numbers()) == ([1], [1])
     assert rillctl(node.data / "run/rill.json", "indexes", "rights", index.name, "$admins", "--user", "admin",
                    "--passfile", password)[0] == 0
     wait_until(lambda: index.numbers(":state=paid") == [0, 1], START_SECONDS, "it is filled anew")
     assert index.numbers(":city=Lund") == [1]
 
 
-def test_a_copy_keeps_the_rest_only_if_the_fields_are_all_that_it_has(node: Node, name: str) -> None:
+@pytest.mark.parametrize("is_second_run", [False, True])
+def test_a_copy_keeps_what_is_known_to_be_no_erased_value(node: Node, name: str, is_second_run: bool) -> None:
     projections.make(node, name, f"""fromStream("{name}").when({{$any: (s, e) => {{
-        emit("copy-{name}", "same", e.body);
-        emit("copy-{name}", "twice", {{...e.body, label: "To " + e.body.customer.address}});
-        emit("copy-{name}", "other", {{to: e.body.customer.address.toUpperCase()}});
+        const address = e.body.customer.address;
+        for (const data of [{{...e.body, invoice: 4711}}, {{total: e.body.total}}, {{...e.body, label: "To " + address}},
+                            {{to: address.toUpperCase()}}, {{customer: {{address: null}}, to: address}}, {{[address]: 20}}])
+            emit("copy-{name}", "copied", data);
     }}}})""", emit="yes")
     write(node, name, [event(ORDER)])
-    wait_until(lambda: len(lines(node, f"copy-{name}")) == 3, START_SECONDS, "it has emitted them")
+    wait_until(lambda: len(lines(node, f"copy-{name}")) == 6, START_SECONDS, "it has emitted them")
+    if is_second_run:
+        erase(node, stream=name, fields=ADDRESS)
     done = erase(node, stream=name, fields=ADDRESS, includingCopies=True)
-    assert [copy["onlyFields"] for copy in done["copies"]] == [True, False, False]
-    assert [line["data"] for line in lines(node, f"copy-{name}")] == [FORGOTTEN, "", ""]
+    assert [copy["onlyFields"] for copy in done["copies"]] == [True, *[False] * 4]
+    assert [line["data"] for line in lines(node, f"copy-{name}")] == [FORGOTTEN | {"invoice": 4711}, {"total": 20}, *[""] * 4]
     assert erase(node, stream=name, fields=ADDRESS, includingCopies=True)["copies"] == []
 
 

@@ -223,10 +223,21 @@ def test_an_erasure_of_fields_has_a_section_of_its_own(connector: Connector, pos
         -- on: $erased
         DELETE FROM {connector.id} WHERE number = @$number;
         -- on: $fieldsErased
-        UPDATE {connector.id} SET address = NULL WHERE number = @$number"""}).start()
+        UPDATE {connector.id} SET address = NULL WHERE number = @$number AND '/address' = ANY (@$fields::text[])"""}).start()
     for _ in range(3):
         connector.append({"address": "Lund", "total": 5})
     connector.await_status(delivered=3)
     erase(connector.node, stream=f"{connector.id}-a", number=0, fields=["/address"])
+    erase(connector.node, stream=f"{connector.id}-a", number=2, fields=["/total"])
     erase(connector.node, stream=f"{connector.id}-a", number=1)
     wait_until(lambda: postgres.rows(f"TABLE {connector.id} ORDER BY 1") == ["0||5", "2|Lund|5"], SECONDS, "it has followed")
+
+
+def test_a_row_that_a_transformation_may_have_written_is_blanked(connector: Connector, postgres: Postgres) -> None:
+    function = encoded("function transform(record) { record.value = {contact: record.value.mail}; return record; }")
+    connector.create({**postgres.settings, "transformer:enabled": "true", "transformer:function": function}).start()
+    connector.append({"mail": "ann@example.com"})
+    connector.await_status(delivered=1)
+    connector.restart({"transformer:enabled": "false"})
+    erase(connector.node, stream=f"{connector.id}-a", fields=["/mail"])
+    wait_until(lambda: postgres.rows(f"SELECT data IS NULL FROM rill_{connector.id}") == ["t"], SECONDS, "it is blanked")

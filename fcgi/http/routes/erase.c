@@ -44,6 +44,7 @@ struct findings {
 	struct partition_scan partitions;
 	struct parked_scan parked;
 	struct senders senders;
+	struct user_index_state user;
 	struct field_survey survey; /* only of an erasure of fields */
 	struct erasure_item
 	    *copies; /* for each of the traces; no stream: clean */
@@ -338,21 +339,17 @@ print_findings(
 
 /* See index_lookup_confirm(). */
 static void
-print_computed_indexes(struct json_out *o, struct store *st)
+print_computed_indexes(struct json_out *o, const struct user_indexes *u)
 {
-	struct user_index_state s = {0};
-	const enum err e = transaction_read(st, user_index_state_read, &s);
-	size_t i;
+	const struct user_index *x;
 
 	json_out_open_member(o, "indexes", '[');
-	for (i = 0; e == ERR_OK && i < s.indexes->n; i++)
-		if (!s.indexes->all[i].is_compiled &&
-		    s.indexes->all[i].nfields > 0) {
+	for (x = u->all; x < u->all + u->n; x++)
+		if (!x->is_compiled) {
 			json_out_item(o);
-			json_out_string(o, s.indexes->all[i].name);
+			json_out_string(o, x->name);
 		}
 	json_out_close(o, ']');
-	user_indexes_release(&s.indexes);
 }
 
 static void
@@ -374,7 +371,7 @@ print_result(
 		print_findings(&o, "skipped", &f->survey.skipped);
 		print_findings(&o, "leftovers", &f->survey.leftovers);
 		json_out_bool_member(&o, "moreValues", f->survey.has_more);
-		print_computed_indexes(&o, r->server->store);
+		print_computed_indexes(&o, f->user.indexes);
 	}
 	print_traces(&o, f);
 	print_partitions(&o, &f->partitions);
@@ -463,7 +460,10 @@ follow_up(struct store *st, struct findings *f)
 		f->traces.max_copies = TRACES_MAX_CAUSES;
 	traces_search(&f->traces);
 	partition_scan_run(&f->partitions, st, &f->traces.readers);
-	if ((e = plan_copies(st, f)) != ERR_OK)
+	if ((e = plan_copies(st, f)) != ERR_OK ||
+	    (er->fields.n > 0 &&
+		(e = transaction_read(st, user_index_state_read, &f->user)) !=
+		    ERR_OK))
 		return e;
 	if (er->with_copies && !er->is_dry_run &&
 	    (e = erase_emitted(st, f)) != ERR_OK)
@@ -487,8 +487,7 @@ run_erasure(struct request *r, struct erase er)
 		e = senders_init(&f.senders, st);
 	if (e == ERR_OK && er.fields.n > 0)
 		e = field_survey_init(&f.survey, st, &er);
-	if (e == ERR_OK && f.survey.is_futile && !er.is_dry_run &&
-	    slice_starts(er.fields, "["))
+	if (e == ERR_OK && f.survey.is_futile && !er.is_dry_run)
 		fail_because(r, ERR_INVALID,
 		    "None of these events has any of these fields, so nothing "
 		    "was erased. Capitals matter; a dry run says what each "
@@ -499,6 +498,7 @@ run_erasure(struct request *r, struct erase er)
 	else
 		fail_erasure(r, &er, e);
 	free(f.copies);
+	user_indexes_release(&f.user.indexes);
 	field_survey_fini(&f.survey);
 	senders_fini(&f.senders);
 	parked_scan_fini(&f.parked);

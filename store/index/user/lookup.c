@@ -298,7 +298,7 @@ index_lookup_confirm(
 
 	if (e == ERR_OK && l.index->is_compiled)
 		e = match_event(&l, ie);
-	else if (e == ERR_OK && slice_find(asked, ':') < asked.n)
+	else if (e == ERR_OK)
 		e = check_unchanged(&l, ie->event);
 	index_lookup_close(&l);
 	return e;

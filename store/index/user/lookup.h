@@ -53,7 +53,7 @@ enum err index_lookup_next(
 /*
  * Whether a lookup still finds an event that has lost fields since it got its
  * entries.  ERR_NO_EVENT: it does not.  A computed index cannot tell, so it
- * finds the event by no value until it is filled anew.  Else as
+ * leaves the event out until it is filled anew.  Else as
  * index_lookup_open().
  */
 enum err index_lookup_confirm(

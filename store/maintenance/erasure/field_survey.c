@@ -1,6 +1,10 @@
 #include "config.h"
 
+#include <ctype.h>
+#include <string.h>
+
 #include "lib/encoding.h"
+#include "lib/hash.h"
 #include "lib/json/string.h"
 #include "store/audit/record.h"
 #include "store/bdb/tables/events.h"
@@ -9,11 +13,13 @@
 #include "store/events/page.h"
 #include "store/maintenance/erasure/field_survey.h"
 #include "store/process/transaction.h"
+#include "store/projections/traces.h"
 
 #define MAX_LISTED      1000
 #define MAX_SHOWN       100 /* events before and after */
 #define MAX_SHOWN_BYTES ((size_t)1 << 20)
 #define MAX_VALUES      500 /* in a set: each is sought in every member */
+#define MAX_KEPT        100000
 #define MIN_SUBSTRING   4
 
 /* It lasts until the next call. */
@@ -28,14 +34,34 @@ text_of(struct field_survey *s, struct json_value v)
 	return buf_slice(&s->text);
 }
 
-static void
-add_to_set(struct field_survey *s, json_t *set, struct slice value)
+static struct json_value
+as_string(struct slice raw_name)
 {
-	if (json_object_getn(set, value.p, value.n) == NULL &&
+	return (struct json_value){
+	    JSON_KIND_STRING, slice(raw_name.p - 1, raw_name.n + 2)};
+}
+
+static void
+add_value(struct field_survey *s, struct slice value)
+{
+	json_t *set = s->has_more ? s->own : s->values;
+
+	if (value.n > 0 && json_object_getn(set, value.p, value.n) == NULL &&
 	    (json_object_size(set) == MAX_VALUES ||
 		json_object_setn_new_nocheck(
 		    set, value.p, value.n, json_true()) != 0))
 		s->has_more = true;
+}
+
+static bool
+is_identifier(struct slice name)
+{
+	size_t i = 0;
+
+	while (i < name.n && (isalnum((unsigned char)name.p[i]) ||
+				 name.p[i] == '_' || name.p[i] == '$'))
+		i++;
+	return i == name.n && (i == 0 || !isdigit((unsigned char)name.p[0]));
 }
 
 /* The on_value of a field_erasure. */
@@ -44,36 +70,58 @@ collect_values(void *arg, struct json_value v)
 {
 	struct field_survey *s = arg;
 	struct json_iter it;
-	struct slice text;
+	struct slice name;
 
 	json_iter_init(&it, v);
-	if (v.kind == JSON_KIND_OBJECT)
-		while (json_iter_member(&it, &text, &v))
-			collect_values(s, v);
-	else if (v.kind == JSON_KIND_ARRAY)
-		while (json_iter_next(&it, &v))
-			collect_values(s, v);
-	else if ((v.kind == JSON_KIND_STRING || v.kind == JSON_KIND_NUMBER) &&
-		 (text = text_of(s, v)).n > 0) {
-		add_to_set(s, s->values, text);
-		if (s->has_more)
-			add_to_set(s, s->own, text);
+	if (v.kind == JSON_KIND_STRING || v.kind == JSON_KIND_NUMBER)
+		add_value(s, text_of(s, v));
+	while (it.kind == JSON_KIND_ARRAY && json_iter_next(&it, &v))
+		collect_values(s, v);
+	while (
+	    it.kind == JSON_KIND_OBJECT && json_iter_member(&it, &name, &v)) {
+		if (!is_identifier(name))
+			add_value(s, text_of(s, as_string(name)));
+		collect_values(s, v);
 	}
+}
+
+static bool
+is_letter_at(struct slice text, size_t i)
+{
+	return i < text.n && isalnum((unsigned char)text.p[i]);
+}
+
+/* A small number would be found in most times and amounts. */
+static bool
+holds(struct slice text, struct slice value)
+{
+	const char *found;
+	size_t at = 0;
+
+	if (value.n < MIN_SUBSTRING && isdigit((unsigned char)value.p[0]))
+		return slice_eq(text, value);
+	for (; text.n - at >= value.n &&
+	       (found = memmem(text.p + at, text.n - at, value.p, value.n)) !=
+		   NULL;
+	     at++) {
+		at = (size_t)(found - text.p);
+		if (value.n >= MIN_SUBSTRING ||
+		    !(is_letter_at(text, at - 1) ||
+			is_letter_at(text, at + value.n)))
+			return true;
+	}
+	return false;
 }
 
 static bool
 holds_one_of(json_t *set, struct slice text)
 {
-	const char *value;
-	json_t *unused;
-	size_t n;
+	void *it = json_object_iter(set);
 
-	json_object_keylen_foreach(set, value, n,
-	    unused) if (n < MIN_SUBSTRING
-			    ? slice_eq(text, slice(value, n))
-			    : text.n >= n && memmem(text.p, text.n, value, n) !=
-						 NULL) return true;
-	return false;
+	while (it != NULL && !holds(text, slice(json_object_iter_key(it),
+					      json_object_iter_key_len(it))))
+		it = json_object_iter_next(set, it);
+	return it != NULL;
 }
 
 /* Count a finding about the event in hand.  NULL: it is not to be listed. */
@@ -102,9 +150,44 @@ set_place(json_t *finding, const char *in, struct slice pointer)
 static void
 seek_in_text(struct field_survey *s, const char *in, struct slice text)
 {
-	if (holds_one_of(s->values, text) || holds_one_of(s->own, text))
+	if (holds_one_of(s->has_more ? s->own : s->values, text))
 		set_place(add_finding(s, &s->leftovers, true), in,
 		    buf_slice(&s->path));
+}
+
+/* Remember what an event keeps; or count what only a copy has, if it counts. */
+static void
+note_kept(struct field_survey *s, struct slice text, bool counts)
+{
+	const uint64_t hash = hash_bytes(0, text);
+	const char *key = (const char *)&hash;
+
+	if (s->entry == NULL)
+		s->strangers += counts && json_object_getn(s->kept, key,
+					      sizeof(hash)) == NULL;
+	else if (json_object_size(s->kept) < MAX_KEPT)
+		json_object_setn_new_nocheck(
+		    s->kept, key, sizeof(hash), json_true());
+}
+
+static void seek_below(struct field_survey *, const char *, struct json_value);
+
+/* A string may be JSON itself, in which an escape hides a value. */
+static void
+seek_in_scalar(struct field_survey *s, const char *in, struct json_value v)
+{
+	const uint64_t before = s->leftovers.n;
+	const struct slice text = text_of(s, v);
+	struct buf inner = {0};
+
+	note_kept(s, text, true);
+	seek_in_text(s, in, text);
+	if (s->leftovers.n > before || slice_find(text, '\\') == text.n)
+		return;
+	buf_add_slice(&inner, text);
+	if (!buf_failed(&inner) && json_parse(&v, buf_slice(&inner), NULL))
+		seek_below(s, in, v);
+	buf_fini(&inner);
 }
 
 /* The path leads to v, and is the same afterwards. */
@@ -112,13 +195,15 @@ static void
 seek_below(struct field_survey *s, const char *in, struct json_value v)
 {
 	const size_t n = s->path.n;
+	const bool has_stamp =
+	    s->entry == NULL && n == 0 && strcmp(in, "metadata") == 0;
 	struct json_iter it;
 	struct slice name;
 	int64_t i = 0;
 
 	json_iter_init(&it, v);
 	if (v.kind == JSON_KIND_STRING || v.kind == JSON_KIND_NUMBER)
-		seek_in_text(s, in, text_of(s, v));
+		seek_in_scalar(s, in, v);
 	while (it.kind == JSON_KIND_ARRAY && json_iter_next(&it, &v)) {
 		buf_add_char(&s->path, '/');
 		buf_add_int(&s->path, i++);
@@ -127,10 +212,11 @@ seek_below(struct field_survey *s, const char *in, struct json_value v)
 	}
 	while (
 	    it.kind == JSON_KIND_OBJECT && json_iter_member(&it, &name, &v)) {
+		if (has_stamp && traces_is_provenance(name))
+			continue;
 		json_pointer_add_name(&s->path, name);
-		seek_in_text(s, in,
-		    text_of(s, (struct json_value){JSON_KIND_STRING,
-				   slice(name.p - 1, name.n + 2)}));
+		note_kept(s, name, s->has_lost_before || !is_identifier(name));
+		seek_in_text(s, in, text_of(s, as_string(name)));
 		seek_below(s, in, v);
 		s->path.n = n;
 	}
@@ -142,22 +228,26 @@ seek_in_part(struct field_survey *s, const char *in, struct slice part)
 	struct json_value v;
 
 	buf_reset(&s->path);
-	if (json_parse(&v, encoding_skip_bom(part), NULL))
+	if (json_parse(&v, encoding_skip_bom(part), NULL)) {
 		seek_below(s, in, v);
-	else
+	} else {
+		note_kept(s, part, part.n > 0);
 		seek_in_text(s, in, part);
+	}
 }
 
 /* The on_missing of a field_erasure. */
 static void
-note_missing(void *arg, const struct erased_field *f, bool is_json)
+note_missing(void *arg, const struct erased_field *f, enum field_absence why)
 {
+	static const char *const names[] = {[FIELD_NOT_THERE] = "noField",
+	    [FIELD_NOT_IN_ALL] = "notInAll",
+	    [FIELD_NOT_JSON] = "notJson"};
 	struct field_survey *s = arg;
 	json_t *finding = add_finding(s, &s->skipped, true);
 
 	set_place(finding, f->in_metadata ? "metadata" : "data", f->pointer);
-	json_object_set_new(
-	    finding, "why", json_string(is_json ? "noField" : "notJson"));
+	json_object_set_new(finding, "why", json_string(names[why]));
 }
 
 static json_t *
@@ -204,7 +294,12 @@ collect_event(void *arg, const struct entry *e)
 	struct field_survey *s = arg;
 	struct event ev = e->event;
 
-	s->is_futile |= try_fields(s, e->stream, &ev);
+	s->has_lost_before |= (ev.flags & EVENT_ERASED) != 0 ||
+			      event_has_erased_fields(e->stream, &ev);
+	if (try_fields(s, e->stream, &ev)) {
+		s->found += s->erasure.found;
+		s->missing += s->erasure.missing;
+	}
 }
 
 enum err
@@ -220,14 +315,13 @@ field_survey_init(
 	    .request = request,
 	    .erasure = {.on_value = collect_values, .arg = s},
 	    .values = json_object(),
-	    .own = json_object()};
+	    .own = json_object(),
+	    .kept = json_object()};
 	first.is_dry_run = true;
 	first.each = collect_event;
 	first.arg = s;
 	e = erase_run(st, &first);
-	s->is_futile &=
-	    first.counts.events + first.counts.already_erased == 0 &&
-	    !first.has_scavenged;
+	s->is_futile = s->missing > 0 && s->found == 0 && !first.has_scavenged;
 	s->erasure.on_missing = note_missing;
 	return e == ERR_OK ? s->error : e;
 }
@@ -240,6 +334,7 @@ field_survey_fini(struct field_survey *s)
 	json_decref(s->leftovers.listed);
 	json_decref(s->values);
 	json_decref(s->own);
+	json_decref(s->kept);
 	field_erasure_fini(&s->erasure);
 	buf_fini(&s->path);
 	buf_fini(&s->text);
@@ -296,12 +391,16 @@ can_keep_rest(struct field_survey *s, struct slice stream, struct event *copy)
 	bool can;
 
 	s->entry = NULL;
+	s->strangers = 0;
 	s->erasure.on_missing = NULL;
-	can = try_fields(s, stream, copy) && s->erasure.found > 0 &&
-	      s->erasure.missing == 0;
+	if (!try_fields(s, stream, copy))
+		return false;
 	seek_in_part(s, "data", copy->data);
 	seek_in_part(s, "metadata", copy->metadata);
-	can = can && s->leftovers.n == leftovers;
+	can = s->leftovers.n == leftovers &&
+	      (s->strangers == 0 ||
+		  (event_has_erased_fields(stream, copy) &&
+		      s->erasure.found > 0 && s->erasure.missing == 0));
 	s->leftovers.n = leftovers;
 	return can;
 }

@@ -3,8 +3,8 @@
  *
  * It takes two passes over the chosen events.  The first collects the values
  * that go, so that the second finds them wherever else those events have them.
- * A value is a string or a number.  One of four bytes or more is also found
- * inside a longer one.
+ * A value is a string, a number, or the name of a member that is no identifier.
+ * It is also found inside a longer one; if it is very short, only as a word.
  */
 #ifndef STORE_MAINTENANCE_ERASURE_FIELD_SURVEY_H
 #define STORE_MAINTENANCE_ERASURE_FIELD_SURVEY_H
@@ -26,16 +26,19 @@ struct field_survey {
 	struct survey_findings changes; /* listed only in a dry run */
 	struct survey_findings skipped; /* a field is not there, or not JSON */
 	struct survey_findings leftovers;
-	bool has_more;  /* too many values: some were sought only in their event
-			 */
-	bool is_futile; /* there are events, but none has any of the fields */
+	bool has_more;  /* too many values: each is sought only in its event */
+	bool is_futile; /* fields were sought in events, but none has any */
 
 	/* Private. */
 	const struct erase *request;
 	struct field_erasure erasure;
 	const struct entry *entry;
 	json_t *values, *own; /* sets: of all events, and of the one in hand */
+	json_t *kept;         /* hashes of the values and names that stay */
+	size_t strangers;     /* of a copy's values, those that are not kept */
+	bool has_lost_before; /* so not all erased values are known */
 	struct buf path, text;
+	uint64_t found, missing; /* fields, in the first pass */
 	size_t shown_bytes;
 	enum err error;
 };
@@ -54,10 +57,11 @@ void field_survey_fini(struct field_survey *);
 bool field_survey_add(struct field_survey *, const struct entry *);
 
 /*
- * Decide what a projection's copy loses.  The item gets fields if the copy has
- * them all, and no erased value stands elsewhere in it.  Otherwise nobody knows
- * where the projection has put the values, and all must go.  ERR_NO_EVENT: it
- * has nothing to lose.  Else as transaction_read().
+ * Decide what a projection's copy loses.  The item gets fields if no erased
+ * value stands elsewhere in it, and it has either all the fields, or otherwise
+ * only values that the events keep.  Else nobody knows what the projection has
+ * made of the values, and all must go.  ERR_NO_EVENT: it has nothing to lose.
+ * Else as transaction_read().
  */
 enum err field_survey_plan_copy(
     struct field_survey *, struct store *, struct erasure_item *);

@@ -52,6 +52,7 @@ const difference = ({ before, after }) => /** @type {const} */ (["data", "metada
 /** @param {Finding} skipped */
 function cause(skipped) {
   if (skipped.why === "noPersonalFields") return `: $settings names no fields of ${skipped.type}`;
+  if (skipped.why === "notInAll") return `: its ${skipped.in} has elements without ${skipped.field}`;
   return skipped.why === "notJson" ? `: its ${skipped.in} is not JSON` : `: its ${skipped.in} has no ${skipped.field}`;
 }
 
@@ -62,6 +63,6 @@ export function findings({ changes, skipped, leftovers, moreValues, indexes = []
     listing("These fields are skipped:", skipped, cause),
     listing("An erased value stays here:", leftovers, (left) => `, in its ${left.in}${left.field ? ` at ${left.field}` : ""}`),
     moreValues && h("p", null, "There were too many values to look for each in all events."),
-    indexes.length > 0 && h("p", null, `These computed indexes find the events by no value until you fill them anew: ${indexes.join(", ")}.`),
+    indexes.length > 0 && h("p", null, `These computed indexes leave the events out until you fill them anew: ${indexes.join(", ")}.`),
   ];
 }
