@@ -167,6 +167,7 @@ json_pointer_visit(struct json_value document, struct slice pointer,
 struct comparison {
 	json_pointer_differs_f *each;
 	void *arg;
+	bool with_wildcards;
 	struct buf pointer;
 };
 
@@ -226,6 +227,8 @@ compare_below(struct comparison *c, struct json_value a, struct json_value b)
 	     i++) {
 		if (whole.kind == JSON_KIND_OBJECT)
 			json_pointer_add_name(&c->pointer, name);
+		else if (c->with_wildcards)
+			buf_add_str(&c->pointer, "/*");
 		else
 			buf_printf(&c->pointer, "/%" PRId64, i);
 		is_told = compare_below(c, a, b);
@@ -240,9 +243,10 @@ compare_below(struct comparison *c, struct json_value a, struct json_value b)
 
 bool
 json_pointer_compare(struct json_value document, struct json_value other,
-    json_pointer_differs_f *each, void *arg)
+    bool with_wildcards, json_pointer_differs_f *each, void *arg)
 {
-	struct comparison c = {.each = each, .arg = arg};
+	struct comparison c = {
+	    .each = each, .arg = arg, .with_wildcards = with_wildcards};
 	const bool is_whole = compare_below(&c, document, other);
 
 	buf_fini(&c.pointer);

@@ -41,11 +41,11 @@ bool json_pointer_visit(struct json_value document, struct slice pointer,
 /*
  * Call a function for each value in a document that another has in its place,
  * with that one and a valid pointer.  It goes as deep as both have the same
- * members.  False: memory ran out.
+ * members.  With wildcards, * stands for every index.  False: memory ran out.
  */
 typedef void json_pointer_differs_f(
     void *arg, struct slice pointer, struct json_value other);
 bool json_pointer_compare(struct json_value document, struct json_value other,
-    json_pointer_differs_f *, void *arg);
+    bool with_wildcards, json_pointer_differs_f *, void *arg);
 
 #endif

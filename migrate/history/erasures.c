@@ -63,11 +63,12 @@ add_erasure(struct carriage *c, uint64_t position)
 }
 
 static enum err
-add_fields(
-    struct carriage *c, const struct event *copy, const struct event *there)
+add_fields(struct txn *tx, struct carriage *c, const struct event *copy,
+    const struct event *there)
 {
 	struct buf list = {0};
-	enum err e = field_list_between(&list, copy, there);
+	enum err e = erasure_find_fields(
+	    tx, copy, (struct other_copy){there, true}, &list);
 
 	if (e == ERR_OK && list.n > 0)
 		e = removals_add(
@@ -112,7 +113,7 @@ erase_copy(struct txn *tx, struct carriage *c, const struct event_line *l)
 	if (e != ERR_OK || erasure_is_done(l->stream, &copy))
 		return e == ERR_NO_EVENT ? ERR_OK : e;
 	return event_has_erased_fields(l->stream, &l->event)
-		   ? add_fields(c, &copy, &l->event)
+		   ? add_fields(tx, c, &copy, &l->event)
 		   : add_erasure(c, copy.position);
 }
 

@@ -232,25 +232,32 @@ field_list_merge(struct buf *list, struct slice later)
 
 struct difference {
 	struct buf *list;
-	bool in_metadata, takes_values;
+	bool in_metadata, with_values, with_wildcards;
 };
 
-/* A json_pointer_differs_f. */
+/* A json_pointer_differs_f.  With wildcards, each element gives the same. */
 static void
 add_difference(void *arg, struct slice pointer, struct json_value to)
 {
 	const struct difference *d = arg;
+	struct buf *list = d->list;
+	size_t at;
 
-	buf_add_str(d->list, d->list->n == 0 ? "[{\"field\":" : ",{\"field\":");
-	json_quote(d->list, pointer);
+	buf_add_char(list, list->n == 0 ? '[' : ',');
+	at = list->n;
+	buf_add_str(list, "{\"field\":");
+	json_quote(list, pointer);
 	if (d->in_metadata)
-		buf_add_str(d->list, ",\"in\":\"metadata\"");
-	if (d->takes_values && to.kind != JSON_KIND_NULL &&
+		buf_add_str(list, ",\"in\":\"metadata\"");
+	if (d->with_values && to.kind != JSON_KIND_NULL &&
 	    to.text.n <= MAX_VALUE) {
-		buf_add_str(d->list, ",\"value\":");
-		buf_add_slice(d->list, to.text);
+		buf_add_str(list, ",\"value\":");
+		buf_add_slice(list, to.text);
 	}
-	buf_add_char(d->list, '}');
+	buf_add_char(list, '}');
+	if (d->with_wildcards && !buf_failed(list) &&
+	    memmem(list->p, at, list->p + at, list->n - at) != NULL)
+		list->n = at - 1;
 }
 
 static void
@@ -260,24 +267,42 @@ compare_parts(struct difference *d, struct slice from, struct slice to)
 
 	if (json_parse(&a, encoding_skip_bom(from), NULL) &&
 	    json_parse(&b, encoding_skip_bom(to), NULL) &&
-	    !json_pointer_compare(a, b, add_difference, d))
+	    !json_pointer_compare(a, b, d->with_wildcards, add_difference, d))
 		buf_fail(d->list);
 }
 
-enum err
-field_list_between(
-    struct buf *list, const struct event *from, const struct event *to)
+static enum err
+compare_events(
+    struct difference d, const struct event *from, const struct event *to)
 {
-	struct difference d = {.list = list,
-	    .takes_values = (from->flags & EVENT_FIELDS_ERASED) == 0};
-
-	list->limit = FIELD_LIST_MAX_BYTES;
+	buf_reset(d.list);
+	d.list->limit = FIELD_LIST_MAX_BYTES;
 	compare_parts(&d, from->data, to->data);
 	d.in_metadata = true;
 	compare_parts(&d, from->metadata, to->metadata);
-	if (list->n > 0)
-		buf_add_char(list, ']');
-	return buf_error(list);
+	if (d.list->n > 0)
+		buf_add_char(d.list, ']');
+	return buf_error(d.list);
+}
+
+/* Wildcards keep the list of a long array short, but may take too much. */
+enum err
+field_list_between(struct buf *list, const struct event *from,
+    const struct event *to, bool with_values)
+{
+	struct difference d = {
+	    .list = list, .with_values = with_values, .with_wildcards = true};
+	struct field_erasure x = {0};
+	struct event result = *from;
+	const bool fits =
+	    compare_events(d, from, to) == ERR_OK &&
+	    field_erasure_apply(&x, buf_slice(list), &result) == ERR_OK &&
+	    slice_eq(result.data, to->data) &&
+	    slice_eq(result.metadata, to->metadata);
+
+	field_erasure_fini(&x);
+	d.with_wildcards = false;
+	return fits ? ERR_OK : compare_events(d, from, to);
 }
 
 struct replacement {

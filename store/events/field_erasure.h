@@ -50,13 +50,12 @@ void field_list_print_pointers(struct buf *, struct slice fields);
 void field_list_merge(struct buf *list, struct slice later);
 
 /*
- * Fill an empty buf with the list that makes one version of an event into
- * another, which has lost fields.  It stays empty if they are the same.  If the
- * first has lost some too, either may hold an erased value where they differ,
- * so the list puts null there.  ERR_TOO_LARGE, ERR_NO_MEMORY.
+ * Replace the contents of a buf by the list that makes one version of an event
+ * into another, which has lost fields; by nothing if they are the same. Without
+ * values, it puts null wherever they differ.  ERR_TOO_LARGE, ERR_NO_MEMORY.
  */
-enum err field_list_between(
-    struct buf *, const struct event *from, const struct event *to);
+enum err field_list_between(struct buf *, const struct event *from,
+    const struct event *to, bool with_values);
 
 struct erased_field {
 	struct slice pointer; /* in raw */

@@ -139,6 +139,29 @@ erasure_erase_event(struct rows *rs, struct target *t,
 	return e == ERR_OK ? queue_indexes(rs->tx, t, &before) : e;
 }
 
+/* What this store has erased by itself is taken out of the copy first. */
+enum err
+erasure_find_fields(struct txn *tx, const struct event *stored,
+    struct other_copy other, struct buf *list)
+{
+	const bool is_marked = (stored->flags & EVENT_FIELDS_ERASED) != 0;
+	struct field_erasure x = {0};
+	struct event copy = *other.event;
+	struct buf own = {0};
+	uint64_t unused;
+	enum err e = is_marked ? tbl_backup_get_fields(
+				     tx, stored->position, &unused, &own)
+			       : ERR_OK;
+
+	if ((e == ERR_OK || e == ERR_NO_EVENT) &&
+	    (e = field_erasure_apply(&x, buf_slice(&own), &copy)) == ERR_OK)
+		e = field_list_between(
+		    list, stored, &copy, other.is_newer || !is_marked);
+	field_erasure_fini(&x);
+	buf_fini(&own);
+	return e;
+}
+
 enum err
 erasure_repeat(struct rows *rs, const struct backup_erasure *x, struct page *pg)
 {

@@ -19,10 +19,12 @@
 struct append;
 struct append_batch;
 struct backup_erasure;
+struct buf;
 struct event;
 struct page;
 struct rows;
 struct target;
+struct txn;
 
 #define ERASURE_STREAM     "$erasures"
 #define ERASURE_COMPLETED  "$ErasureCompleted" /* the type of a record */
@@ -67,6 +69,19 @@ bool erasure_is_done(struct slice stream, const struct event *);
  */
 enum err erasure_erase_event(
     struct rows *, struct target *, const struct erasure_item *, struct page *);
+
+/*
+ * Fill a buf with the list of fields that another store's copy of a stored
+ * event has lost, and this one has not; empty: none.  If both have lost some
+ * and the copy may be the older, its values may be the erased ones, so the list
+ * has null for them.  The errors of the tables and of field_list_between().
+ */
+struct other_copy {
+	const struct event *event;
+	bool is_newer;
+};
+enum err erasure_find_fields(struct txn *, const struct event *stored,
+    struct other_copy, struct buf *list);
 
 /*
  * Do what a record says, and save the stream.  ERR_NO_EVENT: this store does

@@ -390,3 +390,14 @@ def test_erased_fields_stay_erased_and_the_rest_comes_back(site: Site, is_scaven
     for target in ORDER, "order-2":
         succeeded(ctl(node, "restore", site.top / "nightly", "--stream", ORDER, *["--as", target] * (target != ORDER)))
         assert values(node, target) == [{"address": None, "total": 1}]
+
+
+def test_an_event_keeps_the_fields_that_another_with_its_id_has_lost(site: Site) -> None:
+    node, same = site.shipper(), new_id()
+    for stream in "cart-1", ORDER:
+        assert post(node, path(stream), [event({"v": "Storgatan"}, event_id=same)]).status == 201
+    moment = read(node, ORDER)[0]["position"]
+    erase(node, stream="cart-1", fields=["/v"])
+    await_shipped(node)
+    restore(node, moment, "--as", "order-2")
+    assert values(node, "order-2") == ["Storgatan"]

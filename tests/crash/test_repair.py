@@ -508,13 +508,37 @@ def test_any_damage_is_named_and_repaired(tmp_path: pathlib.Path, monkeypatch: p
         damage_runs.run(used, seed)
 
 
-def test_a_backup_brings_no_erased_field_back_and_takes_no_other(node: Node, tmp_path: pathlib.Path) -> None:
-    write(node, "person-1", {"address": "Storgatan", "total": 1}, {"total": 2})
+ADDRESS = [{"field": "/v/address", "value": "a value that is longer"}]
+
+
+def back_up_a_person(node: Node, folder: pathlib.Path) -> None:
+    write(node, "person-1", {"address": "Storgatan", "total": 1}, {"total": 2}, **{"$tags": ["who:ann"]})
     fill(node, "order-1", 100)
-    succeeded(ctl(node, "backup", tmp_path / "backup"))
-    erase(node, stream="person-1", fields=["/v/address"])
+    succeeded(ctl(node, "backup", folder))
+
+
+def lose_the_person(node: Node, is_record_lost: bool) -> None:
     close_segment(node)
     node.stop()
+    if is_record_lost:
+        remove(node, "indexes.db")
+        assert "numbers in indexes" in " ".join(repair(node, "--force")["losses"])
+        node.stop()
     flip(segments(node)[0], 2 * PAGE + 100)
+
+
+@pytest.mark.parametrize("choice, is_record_lost", [({"tag": "who:ann"}, False), ({"stream": "person-1"}, True)])
+def test_a_backup_brings_no_erased_field_back_and_takes_no_other(
+        node: Node, tmp_path: pathlib.Path, choice: dict, is_record_lost: bool) -> None:
+    back_up_a_person(node, tmp_path / "backup")
+    erase(node, **choice, fields=ADDRESS)
+    lose_the_person(node, is_record_lost)
     repair(node, tmp_path / "backup")
-    assert values(node, "person-1") == [{"address": None, "total": 1}, {"total": 2}]
+    assert values(node, "person-1") == [{"address": ADDRESS[0]["value"], "total": 1}, {"total": 2}]
+
+
+def test_fields_that_no_record_leads_to_are_reported(node: Node, tmp_path: pathlib.Path) -> None:
+    back_up_a_person(node, tmp_path / "backup")
+    erase(node, tag="who:ann", fields=ADDRESS)
+    lose_the_person(node, is_record_lost=True)
+    assert "Erased fields may be back" in " ".join(repair(node, "--force", tmp_path / "backup")["losses"])

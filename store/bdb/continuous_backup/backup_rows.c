@@ -213,13 +213,18 @@ tbl_backup_add_fields(
 }
 
 enum err
-tbl_backup_fields_end(struct txn *tx, uint64_t position, uint64_t *end)
+tbl_backup_get_fields(
+    struct txn *tx, uint64_t position, uint64_t *end, struct buf *list)
 {
 	struct buf row = {0};
-	const enum err e = copy_fields_row(tx, position, &row);
+	enum err e = copy_fields_row(tx, position, &row);
 
 	if (e == ERR_OK)
 		*end = be_get64((const unsigned char *)row.p + ID_SIZE);
+	if (e == ERR_OK && list != NULL) {
+		buf_add_slice(list, slice_from(buf_slice(&row), FIELDS_HEAD));
+		e = buf_error(list);
+	}
 	buf_fini(&row);
 	return e;
 }

@@ -23,6 +23,7 @@
 #include "store/bdb/segments/segment_file.h"
 #include "store/bdb/txn.h"
 
+struct buf;
 struct event;
 
 /* Why a store has begun its timeline.  The numbers are stored. */
@@ -84,8 +85,12 @@ enum err tbl_backup_add_erasure(struct txn *, const struct event *);
 enum err tbl_backup_add_fields(
     struct txn *, const struct event *, struct slice list, uint64_t end);
 
-/* That end, of its last erasure of fields.  ERR_NO_EVENT: none is recorded. */
-enum err tbl_backup_fields_end(struct txn *, uint64_t position, uint64_t *end);
+/*
+ * That end, of its last erasure of fields; and in a buf, unless that is NULL,
+ * the list of all.  ERR_NO_EVENT: none is recorded.
+ */
+enum err tbl_backup_get_fields(
+    struct txn *, uint64_t position, uint64_t *end, struct buf *list);
 
 /*
  * A record is position 8 | event id 16.  For an erasure of fields, the position

@@ -282,7 +282,8 @@ static enum err
 check_unchanged(const struct index_lookup *l, const struct event *ev)
 {
 	uint64_t end;
-	const enum err e = tbl_backup_fields_end(l->tx, ev->position, &end);
+	const enum err e =
+	    tbl_backup_get_fields(l->tx, ev->position, &end, NULL);
 
 	if (e == ERR_OK)
 		return l->index->created < end ? ERR_NO_EVENT : ERR_OK;

@@ -82,7 +82,8 @@ repeat_erasure(struct overlap *o, const struct event *ev, uint64_t *erased)
 	if (e != ERR_OK || erasure_is_done(t->name, &stored))
 		return e;
 	if (!is_partial ||
-	    ((e = field_list_between(&list, &stored, ev)) == ERR_OK &&
+	    ((e = erasure_find_fields(o->rows->tx, &stored,
+		  (struct other_copy){ev, false}, &list)) == ERR_OK &&
 		list.n > 0)) {
 		++*erased;
 		e = erasure_erase_event(o->rows, t,

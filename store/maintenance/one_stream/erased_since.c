@@ -8,6 +8,8 @@
 #include "lib/json/object.h"
 #include "lib/json/string.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
+#include "store/bdb/tables/all.h"
+#include "store/bdb/tables/streams.h"
 #include "store/events/field_erasure.h"
 #include "store/maintenance/continuous_backup/main_line.h"
 #include "store/maintenance/one_stream/erased_since.h"
@@ -38,11 +40,11 @@ text_of(const json_t *string)
 			      : slice("", 0);
 }
 
-static struct slice
-list_of(const struct erased_since *x, const struct guid *id)
+/* Objects with "position" and "fields", the oldest first; NULL: none. */
+static json_t *
+lists_of(const struct erased_since *x, const struct guid *id)
 {
-	return text_of(
-	    json_object_getn(x->lists, (const char *)id, sizeof(*id)));
+	return json_object_getn(x->lists, (const char *)id, sizeof(*id));
 }
 
 /* *kept counts those of the saved stream's numbers that are still there. */
@@ -58,7 +60,7 @@ add_stored(struct erased_since *x, struct slice stream, uint64_t *kept)
 		if ((ev->flags & EVENT_ERASED) != 0)
 			buf_add(&x->ids, &ev->id, sizeof(ev->id));
 		x->has_unrecorded |= event_has_erased_fields(stream, ev) &&
-				     list_of(x, &ev->id).n == 0;
+				     lists_of(x, &ev->id) == NULL;
 		*kept += ev->number >= x->saved->facts.first &&
 			 ev->number <= x->saved->terms.last;
 	}
@@ -136,17 +138,16 @@ name_list(void *arg, uint64_t index, char key[REPOSITORY_KEY_SIZE])
 static enum err
 add_list(struct erased_since *x, const struct backup_erasure *record)
 {
-	struct buf list = {0};
-	enum err e;
-
-	buf_add_slice(&list, list_of(x, &record->id));
-	field_list_merge(&list, record->fields);
-	if ((e = buf_error(&list)) == ERR_OK &&
-	    json_object_setn_new_nocheck(x->lists, (const char *)&record->id,
-		sizeof(record->id), json_stringn(list.p, list.n)) != 0)
-		e = ERR_NO_MEMORY;
-	buf_fini(&list);
-	return e;
+	if (lists_of(x, &record->id) == NULL)
+		json_object_setn_new_nocheck(x->lists,
+		    (const char *)&record->id, sizeof(record->id),
+		    json_array());
+	return json_array_append_new(lists_of(x, &record->id),
+		   json_pack("{sI ss%}", "position",
+		       (json_int_t)record->position, "fields", record->fields.p,
+		       record->fields.n)) == 0
+		   ? ERR_OK
+		   : ERR_NO_MEMORY;
 }
 
 static enum err
@@ -271,6 +272,56 @@ erased_since_has(const struct erased_since *x, const struct event *ev)
 		       compare_numbers) != NULL);
 }
 
+struct namesake {
+	const struct erased_since *erased;
+	uint64_t position;
+};
+
+/*
+ * A txn_body_f.  ERR_TAKEN: the event there is of another stream, which may
+ * have the same id.  One that is gone may have been an earlier restore's copy.
+ */
+static enum err
+check_stream(struct txn *tx, void *arg)
+{
+	const struct namesake *n = arg;
+	char raw[STREAM_MAX_META_NAME];
+	struct slice name = {.p = raw};
+	struct all_row row;
+	enum err e;
+
+	if ((e = tbl_all_get(tx, n->position, &row)) != ERR_OK ||
+	    (e = tbl_streams_name(tx, row.stream_id, raw, &name.n)) != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	return slice_eq(name, n->erased->source) ||
+		       slice_eq(name, n->erased->target)
+		   ? ERR_OK
+		   : ERR_TAKEN;
+}
+
+static enum err
+merge_lists(
+    const struct erased_since *x, const struct event *ev, struct buf *list)
+{
+	struct namesake n = {.erased = x};
+	const json_t *each;
+	size_t i;
+	enum err e;
+
+	json_array_foreach(lists_of(x, &ev->id), i, each) {
+		n.position = (uint64_t)object_int(each, "position");
+		e = n.position == ev->position
+			? ERR_OK
+			: transaction_read(x->store, check_stream, &n);
+		if (e == ERR_OK)
+			field_list_merge(
+			    list, text_of(json_object_get(each, "fields")));
+		else if (e != ERR_TAKEN)
+			return e;
+	}
+	return buf_error(list);
+}
+
 enum err
 erased_since_fields(
     const struct erased_since *x, const struct event *ev, struct buf *list)
@@ -288,8 +339,7 @@ erased_since_fields(
 			    field_list_for(
 				text_of(json_object_get(record, "fields")),
 				ev->type));
-	field_list_merge(list, list_of(x, &ev->id));
-	return buf_error(list);
+	return merge_lists(x, ev, list);
 }
 
 void

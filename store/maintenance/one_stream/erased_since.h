@@ -31,7 +31,7 @@ struct erased_since {
 	/* Private, and zero at first. */
 	struct buf ids, numbers; /* sorted */
 	uint64_t all_before;     /* a position */
-	struct json_t *lists;    /* of fields, as text, by the bytes of an id */
+	struct json_t *lists;    /* of fields, by the bytes of an id */
 	struct json_t *records;  /* of fields, from $erasures */
 	bool has_unrecorded;     /* an event has lost fields, but has no list */
 };
@@ -47,7 +47,8 @@ bool erased_since_has(const struct erased_since *, const struct event *);
 
 /*
  * Replace the contents of a buf by the list of fields that such an event has
- * lost (store/events/field_erasure.h); empty: none.  Returns the buf's error.
+ * lost (store/events/field_erasure.h); empty: none.  The errors of a
+ * transaction, and the buf's.
  */
 enum err erased_since_fields(
     const struct erased_since *, const struct event *, struct buf *list);

@@ -9,7 +9,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/json/string.h"
 #include "store/access/defaults.h"
@@ -30,12 +32,16 @@
 #define LOGINS_STREAM "$users"
 #define ADMIN_STREAM  NAME_OF_ACCOUNTS ACCOUNT_ADMIN
 
+/* Beyond the record of an erasure: its list, its audit record, and spare. */
+#define POSITIONS_OF_CHANGE 8
+
 /* A stream's events from a number on, of which some are to be erased. */
 struct erasure_walk {
 	uint64_t stream_id;
 	int64_t number;
 	uint64_t end;   /* only those below this position */
 	int64_t events; /* at most so many */
+	char *fields;   /* which they lose; NULL: everything */
 };
 
 struct erasure_records {
@@ -43,7 +49,13 @@ struct erasure_records {
 	uint64_t announced; /* events that they say were erased */
 	uint64_t tags_end;  /* the position of the last one without a stream */
 	struct buf walks;   /* each a struct erasure_walk */
-	bool has_fields;    /* some are of fields, and count in none of those */
+
+	/* Erasures of fields count in none of those. */
+	struct slice
+	    rows; /* as records of backup_rows.h, still to be repeated */
+	uint64_t rows_from; /* older erasures have lost their rows */
+	bool has_fields;    /* some have been repeated */
+	bool has_unknown;   /* an older one names no stream */
 };
 
 static int64_t
@@ -59,6 +71,7 @@ plan_erasure(struct rebuild *rb, struct erasure_records *all,
     struct json_value record, uint64_t position)
 {
 	const struct json_value stream = json_member(record, "stream");
+	const struct slice fields = json_member(record, "fields").text;
 	struct erasure_walk w = {.number = count_in(record, "number", 0),
 	    .end = position,
 	    .events = count_in(record, "events", 0) +
@@ -67,13 +80,15 @@ plan_erasure(struct rebuild *rb, struct erasure_records *all,
 	struct buf name = {0};
 	enum err e = ERR_NO_STREAM;
 
-	if (json_member(record, "fields").text.n > 0) {
-		all->has_fields = true;
+	if (fields.n > 0 &&
+	    (w.events == 0 || all->rows_from <= position + POSITIONS_OF_CHANGE))
 		return ERR_OK;
-	}
-	all->announced += (uint64_t)count_in(record, "events", 0);
+	if (fields.n == 0)
+		all->announced += (uint64_t)count_in(record, "events", 0);
 	if (stream.kind == JSON_KIND_STRING)
 		json_unescape(&name, stream.text);
+	else if (fields.n > 0)
+		all->has_unknown = true;
 	else
 		all->tags_end = position;
 	if (buf_failed(&name))
@@ -84,6 +99,10 @@ plan_erasure(struct rebuild *rb, struct erasure_records *all,
 	if (e != ERR_OK || (count_in(record, "number", r.first) < r.first))
 		return e == ERR_NO_STREAM ? ERR_OK : e;
 	w.stream_id = r.id;
+	if (fields.n > 0) { /* its counts leave out events that lack them */
+		w.fields = xstrndup(fields.p, fields.n);
+		w.events = count_in(record, "number", -1) < 0 ? INT64_MAX : 1;
+	}
 	buf_add(&all->walks, &w, sizeof(w));
 	return buf_error(&all->walks);
 }
@@ -149,6 +168,20 @@ erase_again(struct rebuild *rb, struct target *t, const struct event *ev)
 	return rows_save(&rb->rows, t);
 }
 
+static enum err
+erase_fields_again(struct rebuild *rb, struct target *t, const struct event *ev,
+    const char *fields)
+{
+	const struct erasure_item item = {
+	    t->name, ev->number, field_list_for(slice_str(fields), ev->type)};
+	enum err e;
+
+	if (item.fields.n == 0 || !erasure_is_allowed(t->name, ev->number))
+		return ERR_OK;
+	e = erasure_erase_event(&rb->rows, t, &item, rb->page);
+	return e == ERR_OK ? rows_save(&rb->rows, t) : e;
+}
+
 /* A rebuild_step_f. */
 static enum err
 erase_next_of_stream(struct rebuild *rb, void *arg)
@@ -167,7 +200,9 @@ erase_next_of_stream(struct rebuild *rb, void *arg)
 		return ERR_OK;
 	w->number = ev.number + 1;
 	w->events--;
-	return erase_again(rb, &t.target, &ev);
+	return w->fields != NULL
+		   ? erase_fields_again(rb, &t.target, &ev, w->fields)
+		   : erase_again(rb, &t.target, &ev);
 }
 
 /* ERR_TAKEN: the index of the event's first tag by this rule lacks it. */
@@ -203,6 +238,7 @@ erase_next_if_unlisted(struct rebuild *rb, void *arg)
 	struct index_rules rules;
 	struct named_target t;
 	struct event ev;
+	uint64_t unused;
 	size_t i;
 	enum err e;
 
@@ -221,8 +257,11 @@ erase_next_if_unlisted(struct rebuild *rb, void *arg)
 		return e;
 	w->number = ev.number + 1;
 	/* The value that has replaced a field is in no index. */
-	if (event_has_erased_fields(t.target.name, &ev))
-		return ERR_OK;
+	if (event_has_erased_fields(t.target.name, &ev) &&
+	    (e = tbl_backup_get_fields(
+		 rb->rows.tx, ev.position, &unused, NULL)) != ERR_NO_EVENT)
+		return e;
+	e = ERR_OK;
 	for (i = 0; e == ERR_OK && i < rules.n; i++)
 		if (rules.rules[i].kind == INDEX_TAG &&
 		    ev.position < rules.filled[i])
@@ -287,7 +326,8 @@ repeat_erasures(struct rebuild *rb, struct erasure_records *all)
 	size_t i;
 
 	for (i = 0; e == ERR_OK && i < all->walks.n / sizeof(*walks); i++)
-		e = rebuild_write(rb, erase_next_of_stream, &walks[i]);
+		if (walks[i].fields == NULL)
+			e = rebuild_write(rb, erase_next_of_stream, &walks[i]);
 	if (e == ERR_OK && all->tags_end > 0 && rb->erased < all->announced)
 		e = repeat_tag_erasures(rb, all);
 	for (i = 0; e == ERR_OK && i < rb->excess_streams.n / sizeof(*excess);
@@ -301,67 +341,99 @@ repeat_erasures(struct rebuild *rb, struct erasure_records *all)
 	return e;
 }
 
-/* A rebuild_step_f that consumes records of backup_rows.h. */
+/* A rebuild_step_f. */
 static enum err
-erase_next_fields(struct rebuild *rb, void *records)
+repeat_next_row(struct rebuild *rb, void *arg)
 {
-	struct slice rest = *(struct slice *)records;
+	struct erasure_records *all = arg;
+	struct slice rest = all->rows;
 	struct backup_erasure x;
+	uint64_t end;
 	enum err e = ERR_OK;
 
 	rb->is_done = !backup_erasure_next(&rest, &x);
-	if (!rb->is_done && x.fields.n > 0)
+	if (!rb->is_done && x.fields.n > 0 &&
+	    (e = tbl_backup_get_fields(rb->rows.tx, x.position, &end, NULL)) ==
+		ERR_OK) {
+		all->rows_from = MIN(all->rows_from, end);
 		e = erasure_repeat(&rb->rows, &x, rb->page);
+	}
 	if (e != ERR_OK && e != ERR_NO_EVENT)
 		return e;
-	*(struct slice *)records = rest;
+	all->rows = rest;
 	return ERR_OK;
 }
 
 /* A rebuild_step_f. */
 static enum err
-list_recorded(struct rebuild *rb, void *records)
+list_rows(struct rebuild *rb, void *records)
 {
 	rb->is_done = true;
 	return tbl_backup_all_erasures(rb->rows.tx, records);
 }
 
+/*
+ * Each event's row says exactly what it has lost.  $erasures makes up for rows
+ * that this repair or an earlier one could not save.
+ */
 static enum err
-repeat_field_erasures(struct rebuild *rb)
+repeat_rows(struct rebuild *rb, struct erasure_records *all)
 {
 	struct buf records = {0};
-	enum err e = rebuild_write(rb, list_recorded, &records);
-	struct slice rest = buf_slice(&records);
+	enum err e = rebuild_write(rb, list_rows, &records);
 
+	all->rows = buf_slice(&records);
 	if (e == ERR_OK)
-		e = rebuild_write(rb, erase_next_fields, &rest);
+		e = rebuild_write(rb, repeat_next_row, all);
 	buf_fini(&records);
-	if (repair_source_trusts(rb->sources, TABLE_INDEXES))
-		repair_report_add(rb->repair->report.notes,
-		    "Erased fields may be in the files again until the next "
-		    "`rillctl purge`.");
-	else
+	all->has_fields = all->rows_from != UINT64_MAX;
+	if (!repair_source_trusts(rb->sources, TABLE_INDEXES))
+		all->rows_from = UINT64_MAX;
+	return e;
+}
+
+static enum err
+repeat_field_erasures(struct rebuild *rb, struct erasure_records *all)
+{
+	struct erasure_walk *walks = (void *)all->walks.p;
+	size_t i;
+	enum err e = ERR_OK;
+
+	for (i = 0; e == ERR_OK && i < all->walks.n / sizeof(*walks); i++)
+		if (walks[i].fields != NULL) {
+			all->has_fields = true;
+			e = rebuild_write(rb, erase_next_of_stream, &walks[i]);
+		}
+	if (all->has_unknown)
 		repair_report_add(rb->repair->report.losses,
-		    "Erased fields may be back. Repeat the erasures "
-		    "that " ERASURE_STREAM " records with fields.");
+		    "Erased fields may be back. Repeat the erasures of fields "
+		    "that " ERASURE_STREAM " records without a stream.");
+	else if (all->has_fields)
+		repair_report_add(rb->repair->report.notes,
+		    "Erased fields stay erased, but may be in the files again "
+		    "until the next `rillctl purge`.");
 	return e;
 }
 
 enum err
 protection_repeat_erasures(struct rebuild *rb)
 {
-	struct erasure_records all = {0};
+	struct erasure_records all = {.rows_from = UINT64_MAX};
+	struct erasure_walk *walks;
+	size_t i;
 	enum err e;
 
 	if (rb->excess_streams.n == 0 && !rb->gathering->has_old_copies &&
 	    repair_source_trusts(rb->sources, TABLE_SEGMENTS))
 		return ERR_OK;
-	if ((e = rebuild_write(rb, read_next_record, &all)) == ERR_OK &&
-	    all.has_fields)
-		e = repeat_field_erasures(rb);
-	if (e == ERR_OK &&
+	if ((e = repeat_rows(rb, &all)) == ERR_OK &&
+	    (e = rebuild_write(rb, read_next_record, &all)) == ERR_OK &&
+	    (e = repeat_field_erasures(rb, &all)) == ERR_OK &&
 	    (rb->erased < all.announced || rb->excess_streams.n > 0))
 		e = repeat_erasures(rb, &all);
+	walks = (void *)all.walks.p;
+	for (i = 0; i < all.walks.n / sizeof(*walks); i++)
+		free(walks[i].fields);
 	buf_fini(&all.walks);
 	return e;
 }

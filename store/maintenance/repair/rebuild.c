@@ -431,6 +431,7 @@ run_steps(struct rebuild *rb)
 		    "be back, if no limit of their stream hides them any "
 		    "more.");
 	rb->renumbers_indexes = totals.numbers > rb->events ||
+				rb->has_erased_fields ||
 				rb->erased + rb->stand_ins + rb->nameless > 0 ||
 				(count_holes(rb) > 0 && !rb->has_all_numbers);
 	rb->repair->events = rb->events - rb->stand_ins;

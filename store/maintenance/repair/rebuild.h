@@ -50,6 +50,7 @@ struct rebuild {
 	uint64_t events, erased, stand_ins; /* that the streams have */
 	uint64_t nameless; /* ids of streams of which nothing is known */
 	bool has_all_streams, has_all_numbers;
+	bool has_erased_fields; /* some event is marked so */
 	bool keeps_indexes, renumbers_indexes;
 
 	struct buf short_streams;  /* each a stream_end that was not reached */

@@ -14,6 +14,7 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/positions.h"
 #include "store/events/derived_name.h"
+#include "store/events/field_erasure.h"
 #include "store/maintenance/repair/rebuild.h"
 
 #define RETIRED_NAME_SIZE (sizeof(DERIVED_RETIRED_PREFIX) + GUID_TEXT_LEN)
@@ -160,6 +161,7 @@ list_event(struct rebuild *rb, struct relisting *w)
 	rb->is_light = w->event.number < EVENT_IDS_IN_ROW;
 	rb->events++;
 	rb->erased += (w->event.flags & EVENT_ERASED) != 0;
+	rb->has_erased_fields |= event_has_erased_fields(t->name, &w->event);
 	return e == ERR_OK ? save_new_stream(rb, t) : e;
 }
 
