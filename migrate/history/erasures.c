@@ -28,6 +28,7 @@ struct carriage {
 	struct migration *migration;
 	uint64_t record; /* its position, there */
 	bool is_complete;
+	struct slice fields; /* of the record; empty: it erases everything */
 	struct removals removals;
 	struct page *page; /* scratch */
 
@@ -68,7 +69,7 @@ add_fields(struct txn *tx, struct carriage *c, const struct event *copy,
 {
 	struct buf list = {0};
 	enum err e = erasure_find_fields(
-	    tx, copy, (struct other_copy){there, true}, &list);
+	    tx, copy, (struct other_copy){there, c->fields}, &list);
 
 	if (e == ERR_OK && list.n > 0)
 		e = removals_add(
@@ -288,12 +289,13 @@ sweep(struct carriage *c)
 static enum err
 find_erased(struct carriage *c, const struct event *record)
 {
-	struct json_value data;
+	struct json_value data = {0};
 	enum err e = history_read_store(c->migration, find_alike, c);
 
-	c->needs_sweep = !json_parse(&data, record->data, NULL) ||
-			 json_member(data, "stream").kind != JSON_KIND_STRING ||
-			 json_member(data, "fields").text.n > 0;
+	json_parse(&data, record->data, NULL);
+	c->fields = json_member(data, "fields").text;
+	c->needs_sweep = c->fields.n > 0 ||
+			 json_member(data, "stream").kind != JSON_KIND_STRING;
 	if (e == ERR_OK && !c->needs_sweep)
 		e = erase_in_stream(c, data);
 	return e == ERR_OK && c->needs_sweep ? sweep(c) : e;

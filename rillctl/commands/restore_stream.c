@@ -215,12 +215,13 @@ print_json(const struct command *c, const char *moment)
 {
 	const struct stream_restore *r = &c->request;
 	json_t *result =
-	    json_pack("{s:s, s:s, s:b, s:I, s:I, s:I, s:I, s:I, s:b}",
+	    json_pack("{s:s, s:s, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:b}",
 		"streamId", r->target.p, "asOf", moment, "isDryRun",
 		r->is_dry_run, "events", (json_int_t)c->saved.facts.events,
 		"firstNumber", (json_int_t)r->first, "written",
 		(json_int_t)r->copied, "shown", (json_int_t)r->shown, "erased",
-		(json_int_t)r->erased, "setsMetadata", r->sets_metadata);
+		(json_int_t)r->erased, "withErasedFields",
+		(json_int_t)r->partly_erased, "setsMetadata", r->sets_metadata);
 
 	ctl_text_print_document(result);
 	json_decref(result);
@@ -251,6 +252,8 @@ print_result(const struct command *c)
 		    stdout);
 	if (r->erased > 0)
 		printf(", %" PRIu64 " erased", r->erased);
+	if (r->partly_erased > 0)
+		printf(", %" PRIu64 " with erased fields", r->partly_erased);
 	putchar('\n');
 }
 

@@ -362,6 +362,7 @@ erase_field(
 		    x, f, is_found ? FIELD_NOT_IN_ALL : FIELD_NOT_THERE);
 	if (r.rest.n == part->n)
 		return ERR_OK;
+	x->replaced++;
 	buf_add_slice(&x->scratch, r.rest);
 	if (buf_failed(&x->scratch))
 		return buf_error(&x->scratch);
@@ -386,7 +387,7 @@ field_erasure_apply(
 	struct json_iter it;
 	enum err e = ERR_OK;
 
-	x->found = x->missing = x->bytes = 0;
+	x->found = x->missing = x->replaced = x->bytes = 0;
 	x->has_changed = false;
 	x->was_marked = (ev->flags & EVENT_FIELDS_ERASED) != 0;
 	if (list.n > 0 && !json_parse(&v, list, NULL))

@@ -83,7 +83,8 @@ struct field_erasure {
 	 * then.
 	 */
 	size_t found, missing;
-	size_t bytes; /* of the erased values */
+	size_t replaced; /* of those found, the ones that had a value to lose */
+	size_t bytes;    /* of the erased values */
 	bool has_changed;
 
 	/* Private. */

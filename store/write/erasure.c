@@ -139,6 +139,18 @@ erasure_erase_event(struct rows *rs, struct target *t,
 	return e == ERR_OK ? queue_indexes(rs->tx, t, &before) : e;
 }
 
+static bool
+explains(struct slice fields, struct event stored, const struct event *copy)
+{
+	struct field_erasure x = {0};
+	const bool does = field_erasure_apply(&x, fields, &stored) == ERR_OK &&
+			  x.has_changed && slice_eq(stored.data, copy->data) &&
+			  slice_eq(stored.metadata, copy->metadata);
+
+	field_erasure_fini(&x);
+	return does;
+}
+
 /* What this store has erased by itself is taken out of the copy first. */
 enum err
 erasure_find_fields(struct txn *tx, const struct event *stored,
@@ -153,10 +165,14 @@ erasure_find_fields(struct txn *tx, const struct event *stored,
 				     tx, stored->position, &unused, &own)
 			       : ERR_OK;
 
-	if ((e == ERR_OK || e == ERR_NO_EVENT) &&
-	    (e = field_erasure_apply(&x, buf_slice(&own), &copy)) == ERR_OK)
-		e = field_list_between(
-		    list, stored, &copy, other.is_newer || !is_marked);
+	if (e == ERR_OK || e == ERR_NO_EVENT)
+		e = field_erasure_apply(&x, buf_slice(&own), &copy);
+	if (e == ERR_OK && explains(other.fields, *stored, &copy)) {
+		buf_add_slice(list, field_list_for(other.fields, stored->type));
+		e = buf_error(list);
+	} else if (e == ERR_OK) {
+		e = field_list_between(list, stored, &copy, !is_marked);
+	}
 	field_erasure_fini(&x);
 	buf_fini(&own);
 	return e;

@@ -70,16 +70,19 @@ bool erasure_is_done(struct slice stream, const struct event *);
 enum err erasure_erase_event(
     struct rows *, struct target *, const struct erasure_item *, struct page *);
 
-/*
- * Fill a buf with the list of fields that another store's copy of a stored
- * event has lost, and this one has not; empty: none.  If both have lost some
- * and the copy may be the older, its values may be the erased ones, so the list
- * has null for them.  The errors of the tables and of field_list_between().
- */
 struct other_copy {
 	const struct event *event;
-	bool is_newer;
+	struct slice
+	    fields; /* of an erasure that its store has recorded, or empty */
 };
+
+/*
+ * Fill a buf with the list of fields that another store's copy of a stored
+ * event has lost, and this one has not; empty: none.  If the recorded fields do
+ * not explain the copy, the two are compared.  If both have lost some, either's
+ * values may be the erased ones, so the list then has null for them.  The
+ * errors of the tables and of field_list_between().
+ */
 enum err erasure_find_fields(struct txn *, const struct event *stored,
     struct other_copy, struct buf *list);
 

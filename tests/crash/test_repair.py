@@ -542,3 +542,14 @@ def test_fields_that_no_record_leads_to_are_reported(node: Node, tmp_path: pathl
     erase(node, tag="who:ann", fields=ADDRESS)
     lose_the_person(node, is_record_lost=True)
     assert "Erased fields may be back" in " ".join(repair(node, "--force", tmp_path / "backup")["losses"])
+
+
+def test_a_restored_copy_lacks_the_fields_whose_record_was_lost(node: Node, tmp_path: pathlib.Path) -> None:
+    back_up_a_person(node, tmp_path / "backup")
+    erase(node, tag="who:ann", fields=ADDRESS)
+    node.stop()
+    remove(node, "indexes.db")
+    repair(node, "--force")
+    erase(node, stream="person-1", number=0, fields=["/v/total"])
+    said = succeeded(ctl(node, "restore", tmp_path / "backup", "--stream", "person-1", "--as", "person-2"))
+    assert "1 with erased fields" in said and values(node, "person-2") == values(node, "person-1")

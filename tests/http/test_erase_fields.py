@@ -100,7 +100,7 @@ def test_elements_without_the_field_are_named(node: Node, name: str, items: list
 
 
 @pytest.mark.parametrize("value, other, is_found", [
-    ("Ann", "Dear Ann,", True), ("Ann", "Annual", False), (7, 7, True), (7, 1.7, False), (46701234, "tel46701234", True),
+    ("Ann", "Dear Ann,", True), ("Ann", "Annual", False), ("Ann@x.se", "ann@X.se", True), (7, 7, True), (7, 1.7, False), (46701234, "tel46701234", True),
     ({"ann@example.com": 1}, "ann@example.com", True), ({"street": True}, "street", False),
     ("Åsgatan 1", json.dumps(["Åsgatan 1"]), True)])
 def test_a_value_is_found_in_other_forms(node: Node, name: str, value: object, other: object, is_found: bool) -> None:
@@ -198,9 +198,25 @@ def test_a_copy_keeps_what_is_known_to_be_no_erased_value(node: Node, name: str,
     if is_second_run:
         erase(node, stream=name, fields=ADDRESS)
     done = erase(node, stream=name, fields=ADDRESS, includingCopies=True)
-    assert [copy["onlyFields"] for copy in done["copies"]] == [True, *[False] * 4]
-    assert [line["data"] for line in lines(node, f"copy-{name}")] == [FORGOTTEN | {"invoice": 4711}, {"total": 20}, *[""] * 4]
+    assert [copy["onlyFields"] for copy in done["copies"]] == [not is_second_run, *[False] * 4]
+    first = "" if is_second_run else FORGOTTEN | {"invoice": 4711}
+    assert [line["data"] for line in lines(node, f"copy-{name}")] == [first, {"total": 20}, *[""] * 4]
     assert erase(node, stream=name, fields=ADDRESS, includingCopies=True)["copies"] == []
+
+
+def test_what_a_projection_remembers_or_puts_in_a_name_is_found(node: Node, name: str) -> None:
+    projections.make(node, name, f"""fromStream("{name}").when({{
+        registered: (s, e) => e.body,
+        shipped: (s, e) => {{
+            for (const data of [{{to: s.mail}}, {{flag: s.isIll}}, {{isPaid: e.body.isPaid}}]) emit("copy-{name}", "copied", data);
+            linkTo("by-" + s.mail, e, {{total: e.body.total}});
+        }}}})""", emit="yes")
+    mail = f"{new_id()}@example.com"
+    write(node, name, [event({"mail": mail, "isIll": True}, "registered"), event({"total": 5, "isPaid": True}, "shipped")])
+    wait_until(lambda: lines(node, f"by-{mail}") and len(lines(node, f"copy-{name}")) == 3, START_SECONDS, "it has emitted them")
+    done = erase(node, stream=name, fields=["/mail", "/isIll"], includingCopies=True)
+    assert [(copy["stream"], copy["number"]) for copy in done["copies"]] == [(f"copy-{name}", 0), (f"copy-{name}", 1)]
+    assert listed(done["leftovers"], "stream", "in") == [(f"by-{mail}", "stream")]
 
 
 def test_revenue_is_the_same_after_a_reset(node: Node) -> None:

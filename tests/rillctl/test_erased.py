@@ -92,9 +92,9 @@ def test_an_import_brings_along_the_fields_that_were_erased_and_brings_none_back
 def test_a_move_follows_an_erasure_of_fields(target, tmp_path, scheme):
     with started(Node(tmp_path / "source", password_cost=1)) as source:
         old = types.SimpleNamespace(url=scheme.format(source.host, source.port))
-        write(source, "order-1", [event({"a": "Ann", "n": n, "items": [{"note": "x"}] * 20_000}) for n in range(2)])
-        for number, field in (0, "/a"), (1, "/a"), (0, "/n"), (1, "/items/*/note"):
-            erase(source, stream="order-1", number=number, fields=[{"field": field, "value": "-"}])
+        write(source, "order-1", [event({"a": "Ann", "n": n, "to": {"city": None}, "items": [{"note": "x"}] * 20_000}) for n in range(2)])
+        for number, field in (0, "/a"), (1, "/a"), (0, "/n"), (1, "/items/*/note"), (1, "/to"):
+            erase(source, stream="order-1", number=number, fields=[{"field": field, "value": {"city": "-"}}])
             migrate(target, old)
             assert lines(target, "order-1") == lines(source, "order-1")
         assert ", 0 differ" in migrate(target, old, "--verify")

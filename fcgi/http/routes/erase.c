@@ -390,8 +390,8 @@ record_event(void *arg, const struct entry *e)
 {
 	struct findings *f = arg;
 
-	if (f->erase->fields.n > 0 && !field_survey_add(&f->survey, e))
-		return;
+	if (f->erase->fields.n > 0)
+		field_survey_add(&f->survey, e);
 	senders_add(&f->senders, e);
 	traces_add(&f->traces, e);
 	if (f->traces.readers.n > 0)

@@ -9,6 +9,7 @@
 #include "store/audit/record.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
+#include "store/events/link_format.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
 #include "store/maintenance/erasure/field_survey.h"
@@ -34,6 +35,20 @@ text_of(struct field_survey *s, struct json_value v)
 	return buf_slice(&s->text);
 }
 
+/* Likewise. */
+static struct slice
+fold_case(struct field_survey *s, struct slice text)
+{
+	size_t i;
+
+	buf_reset(&s->folded);
+	buf_add_slice(&s->folded, text);
+	s->has_more |= buf_failed(&s->folded);
+	for (i = 0; i < s->folded.n; i++)
+		s->folded.p[i] = (char)tolower((unsigned char)s->folded.p[i]);
+	return buf_slice(&s->folded);
+}
+
 static struct json_value
 as_string(struct slice raw_name)
 {
@@ -46,6 +61,7 @@ add_value(struct field_survey *s, struct slice value)
 {
 	json_t *set = s->has_more ? s->own : s->values;
 
+	value = fold_case(s, value);
 	if (value.n > 0 && json_object_getn(set, value.p, value.n) == NULL &&
 	    (json_object_size(set) == MAX_VALUES ||
 		json_object_setn_new_nocheck(
@@ -150,7 +166,7 @@ set_place(json_t *finding, const char *in, struct slice pointer)
 static void
 seek_in_text(struct field_survey *s, const char *in, struct slice text)
 {
-	if (holds_one_of(s->has_more ? s->own : s->values, text))
+	if (holds_one_of(s->has_more ? s->own : s->values, fold_case(s, text)))
 		set_place(add_finding(s, &s->leftovers, true), in,
 		    buf_slice(&s->path));
 }
@@ -168,6 +184,20 @@ note_kept(struct field_survey *s, struct slice text, bool counts)
 	else if (json_object_size(s->kept) < MAX_KEPT)
 		json_object_setn_new_nocheck(
 		    s->kept, key, sizeof(hash), json_true());
+}
+
+/* A boolean says something only together with its name. */
+static void
+note_boolean(struct field_survey *s, struct json_value v)
+{
+	size_t at = s->path.n;
+
+	while (at > 0 && s->path.p[--at] != '/')
+		continue;
+	buf_reset(&s->text);
+	buf_add_slice(&s->text, slice_from(buf_slice(&s->path), at));
+	buf_add_slice(&s->text, v.text);
+	note_kept(s, buf_slice(&s->text), true);
 }
 
 static void seek_below(struct field_survey *, const char *, struct json_value);
@@ -204,6 +234,8 @@ seek_below(struct field_survey *s, const char *in, struct json_value v)
 	json_iter_init(&it, v);
 	if (v.kind == JSON_KIND_STRING || v.kind == JSON_KIND_NUMBER)
 		seek_in_scalar(s, in, v);
+	if (v.kind == JSON_KIND_BOOL)
+		note_boolean(s, v);
 	while (it.kind == JSON_KIND_ARRAY && json_iter_next(&it, &v)) {
 		buf_add_char(&s->path, '/');
 		buf_add_int(&s->path, i++);
@@ -234,6 +266,15 @@ seek_in_part(struct field_survey *s, const char *in, struct slice part)
 		note_kept(s, part, part.n > 0);
 		seek_in_text(s, in, part);
 	}
+}
+
+static void
+seek_in_names(struct field_survey *s, const struct entry *e)
+{
+	s->entry = e;
+	buf_reset(&s->path);
+	seek_in_text(s, "stream", e->stream);
+	seek_in_text(s, "type", e->event.type);
 }
 
 /* The on_missing of a field_erasure. */
@@ -294,12 +335,14 @@ collect_event(void *arg, const struct entry *e)
 	struct field_survey *s = arg;
 	struct event ev = e->event;
 
-	s->has_lost_before |= (ev.flags & EVENT_ERASED) != 0 ||
-			      event_has_erased_fields(e->stream, &ev);
-	if (try_fields(s, e->stream, &ev)) {
-		s->found += s->erasure.found;
-		s->missing += s->erasure.missing;
+	if (!try_fields(s, e->stream, &ev)) {
+		s->has_lost_before = true;
+		return;
 	}
+	s->found += s->erasure.found;
+	s->missing += s->erasure.missing;
+	s->has_lost_before |= event_has_erased_fields(e->stream, &e->event) &&
+			      s->erasure.replaced < s->erasure.found;
 }
 
 enum err
@@ -338,9 +381,10 @@ field_survey_fini(struct field_survey *s)
 	field_erasure_fini(&s->erasure);
 	buf_fini(&s->path);
 	buf_fini(&s->text);
+	buf_fini(&s->folded);
 }
 
-bool
+void
 field_survey_add(struct field_survey *s, const struct entry *e)
 {
 	const struct field_erasure *x = &s->erasure;
@@ -348,7 +392,7 @@ field_survey_add(struct field_survey *s, const struct entry *e)
 
 	s->entry = e;
 	if (!try_fields(s, e->stream, &after))
-		return true;
+		return;
 	if (x->found + x->missing == 0)
 		json_object_set_new(add_finding(s, &s->skipped, true), "why",
 		    json_string("noPersonalFields"));
@@ -356,10 +400,7 @@ field_survey_add(struct field_survey *s, const struct entry *e)
 		note_change(s, &after);
 	seek_in_part(s, "data", after.data);
 	seek_in_part(s, "metadata", after.metadata);
-	buf_reset(&s->path);
-	seek_in_text(s, "stream", e->stream);
-	seek_in_text(s, "type", after.type);
-	return x->found > 0;
+	seek_in_names(s, e);
 }
 
 struct copy_lookup {
@@ -387,7 +428,9 @@ read_copy(struct txn *tx, void *arg)
 static bool
 can_keep_rest(struct field_survey *s, struct slice stream, struct event *copy)
 {
+	const struct field_erasure *x = &s->erasure;
 	const uint64_t leftovers = s->leftovers.n;
+	const bool was_marked = event_has_erased_fields(stream, copy);
 	bool can;
 
 	s->entry = NULL;
@@ -395,12 +438,14 @@ can_keep_rest(struct field_survey *s, struct slice stream, struct event *copy)
 	s->erasure.on_missing = NULL;
 	if (!try_fields(s, stream, copy))
 		return false;
-	seek_in_part(s, "data", copy->data);
+	if (!slice_is(copy->type, LINK_TYPE))
+		seek_in_part(s, "data", copy->data);
 	seek_in_part(s, "metadata", copy->metadata);
 	can = s->leftovers.n == leftovers &&
 	      (s->strangers == 0 ||
-		  (event_has_erased_fields(stream, copy) &&
-		      s->erasure.found > 0 && s->erasure.missing == 0));
+		  (x->found > 0 && x->missing == 0 &&
+		      (was_marked || (x->has_changed && !s->has_lost_before &&
+					 !s->has_more))));
 	s->leftovers.n = leftovers;
 	return can;
 }
@@ -418,6 +463,10 @@ field_survey_plan_copy(
 		item->fields = field_list_for(s->request->fields, l.event.type);
 		e = s->erasure.has_changed ? ERR_OK : ERR_NO_EVENT;
 	}
+	if (l.event.type.n > 0 && !name_is_system(item->stream))
+		seek_in_names(s,
+		    &(struct entry){.stream = item->stream, .event = l.event});
+	s->entry = NULL;
 	page_free(&l.page);
 	return e;
 }

@@ -5,6 +5,7 @@
  * that go, so that the second finds them wherever else those events have them.
  * A value is a string, a number, or the name of a member that is no identifier.
  * It is also found inside a longer one; if it is very short, only as a word.
+ * Capitals of ASCII do not matter.
  */
 #ifndef STORE_MAINTENANCE_ERASURE_FIELD_SURVEY_H
 #define STORE_MAINTENANCE_ERASURE_FIELD_SURVEY_H
@@ -37,7 +38,7 @@ struct field_survey {
 	json_t *kept;         /* hashes of the values and names that stay */
 	size_t strangers;     /* of a copy's values, those that are not kept */
 	bool has_lost_before; /* so not all erased values are known */
-	struct buf path, text;
+	struct buf path, text, folded;
 	uint64_t found, missing; /* fields, in the first pass */
 	size_t shown_bytes;
 	enum err error;
@@ -52,16 +53,15 @@ enum err field_survey_init(
     struct field_survey *, struct store *, const struct erase *);
 void field_survey_fini(struct field_survey *);
 
-/* The second pass, for one event as it was.  False: it has none of the fields.
- */
-bool field_survey_add(struct field_survey *, const struct entry *);
+/* The second pass, for one event as it was. */
+void field_survey_add(struct field_survey *, const struct entry *);
 
 /*
  * Decide what a projection's copy loses.  The item gets fields if no erased
- * value stands elsewhere in it, and it has either all the fields, or otherwise
- * only values that the events keep.  Else nobody knows what the projection has
- * made of the values, and all must go.  ERR_NO_EVENT: it has nothing to lose.
- * Else as transaction_read().
+ * value stands elsewhere in it, and either it has all the fields and those
+ * values are known, or its other values are ones that the events keep.  Else
+ * nobody knows what the projection has made of them, and all must go.
+ * ERR_NO_EVENT: it has nothing to lose.  Else as transaction_read().
  */
 enum err field_survey_plan_copy(
     struct field_survey *, struct store *, struct erasure_item *);

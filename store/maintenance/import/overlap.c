@@ -83,7 +83,7 @@ repeat_erasure(struct overlap *o, const struct event *ev, uint64_t *erased)
 		return e;
 	if (!is_partial ||
 	    ((e = erasure_find_fields(o->rows->tx, &stored,
-		  (struct other_copy){ev, false}, &list)) == ERR_OK &&
+		  (struct other_copy){.event = ev}, &list)) == ERR_OK &&
 		list.n > 0)) {
 		++*erased;
 		e = erasure_erase_event(o->rows, t,

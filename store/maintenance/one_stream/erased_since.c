@@ -9,8 +9,10 @@
 #include "lib/json/string.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/tables/all.h"
+#include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/field_erasure.h"
+#include "store/events/page.h"
 #include "store/maintenance/continuous_backup/main_line.h"
 #include "store/maintenance/one_stream/erased_since.h"
 #include "store/maintenance/one_stream/saved_stream.h"
@@ -59,8 +61,7 @@ add_stored(struct erased_since *x, struct slice stream, uint64_t *kept)
 	while ((e = stored_events_next(&w, &ev)) == ERR_OK) {
 		if ((ev->flags & EVENT_ERASED) != 0)
 			buf_add(&x->ids, &ev->id, sizeof(ev->id));
-		x->has_unrecorded |= event_has_erased_fields(stream, ev) &&
-				     lists_of(x, &ev->id) == NULL;
+		x->has_partial |= event_has_erased_fields(stream, ev);
 		*kept += ev->number >= x->saved->facts.first &&
 			 ev->number <= x->saved->terms.last;
 	}
@@ -247,8 +248,7 @@ erased_since_load(struct erased_since *x)
 	    (e = buf_error(&x->numbers)) != ERR_OK)
 		return e;
 	x->is_in_doubt =
-	    !are_clear && (x->has_unrecorded ||
-			      (!are_listed && kept < x->saved->facts.events));
+	    !are_clear && !are_listed && kept < x->saved->facts.events;
 	if (x->ids.n > 0)
 		qsort(x->ids.p, x->ids.n / sizeof(struct guid),
 		    sizeof(struct guid), compare_ids);
@@ -322,6 +322,50 @@ merge_lists(
 	return buf_error(list);
 }
 
+struct original {
+	struct slice stream;
+	struct page *page;
+	struct event event;
+};
+
+/* A txn_body_f. */
+static enum err
+read_original(struct txn *tx, void *arg)
+{
+	struct original *o = arg;
+	struct stream_record r;
+	const enum err e = tbl_streams_get(tx, o->stream, &r);
+
+	page_reset(o->page);
+	return e == ERR_OK ? tbl_events_get(tx, o->page, r.id, &o->event) : e;
+}
+
+/* Records can be lost, so add whatever else the node's own event lacks. */
+static enum err
+merge_unrecorded(
+    const struct erased_since *x, const struct event *saved, struct buf *list)
+{
+	struct original o = {x->source, page_new(), {.number = saved->number}};
+	struct field_erasure trial = {0};
+	struct event copy = *saved;
+	struct buf rest = {0};
+	enum err e = transaction_read(x->store, read_original, &o);
+
+	if (e == ERR_OK && guid_cmp(&o.event.id, &saved->id) == 0 &&
+	    event_has_erased_fields(x->source, &o.event) &&
+	    (e = field_erasure_apply(&trial, buf_slice(list), &copy)) ==
+		ERR_OK &&
+	    (e = field_list_between(&rest, &copy, &o.event,
+		 !event_has_erased_fields(x->source, saved))) == ERR_OK)
+		field_list_merge(list, buf_slice(&rest));
+	buf_fini_part(&rest, list);
+	field_erasure_fini(&trial);
+	page_free(&o.page);
+	return e == ERR_OK || e == ERR_NO_EVENT || e == ERR_NO_STREAM
+		   ? buf_error(list)
+		   : e;
+}
+
 enum err
 erased_since_fields(
     const struct erased_since *x, const struct event *ev, struct buf *list)
@@ -329,6 +373,7 @@ erased_since_fields(
 	const json_t *record;
 	int64_t number;
 	size_t i;
+	enum err e;
 
 	buf_reset(list);
 	json_array_foreach(x->records, i, record)
@@ -339,7 +384,9 @@ erased_since_fields(
 			    field_list_for(
 				text_of(json_object_get(record, "fields")),
 				ev->type));
-	return merge_lists(x, ev, list);
+	e = merge_lists(x, ev, list);
+	return e == ERR_OK && x->has_partial ? merge_unrecorded(x, ev, list)
+					     : e;
 }
 
 void
@@ -348,7 +395,7 @@ erased_since_fini(struct erased_since *x)
 	json_decref(x->lists);
 	json_decref(x->records);
 	x->lists = x->records = NULL;
-	x->has_unrecorded = false;
+	x->has_partial = false;
 	buf_fini(&x->ids);
 	buf_fini(&x->numbers);
 	x->ids = x->numbers = (struct buf){0};

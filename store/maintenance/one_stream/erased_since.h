@@ -33,7 +33,7 @@ struct erased_since {
 	uint64_t all_before;     /* a position */
 	struct json_t *lists;    /* of fields, by the bytes of an id */
 	struct json_t *records;  /* of fields, from $erasures */
-	bool has_unrecorded;     /* an event has lost fields, but has no list */
+	bool has_partial;        /* a stored event has lost fields */
 };
 
 /*

@@ -382,6 +382,7 @@ count_event(struct restoring *g, const struct event *saved,
 	if (stored == NULL || stored->position != saved->position)
 		e = repeat_erasure(g, saved, &copy, &is_due);
 	r->erased += (copy.flags & EVENT_ERASED) != 0;
+	r->partly_erased += event_has_erased_fields(r->target, &copy);
 	if (e != ERR_OK || !erases || is_blank || !is_due)
 		return e;
 	assert(stored != NULL);
@@ -410,7 +411,7 @@ survey(struct restoring *g, struct settings_limits limits, bool erases)
 	enum err e = saved_stream_first(g->saved, &saved);
 	uint64_t i;
 
-	r->shown = r->erased = 0;
+	r->shown = r->erased = r->partly_erased = 0;
 	for (i = 0; e == ERR_OK; i++) {
 		ev = NULL;
 		if (i < g->run.n &&

@@ -36,7 +36,7 @@ struct stream_restore {
 	int64_t first;   /* the first event's number in the target */
 	uint64_t copied; /* by this call */
 	uint64_t shown;  /* the target's limits hide the others */
-	uint64_t erased;
+	uint64_t erased, partly_erased; /* wholly; only fields */
 	uint64_t later;  /* numbers that the target has used since */
 	bool are_copies; /* whichever call made them */
 	bool sets_metadata;

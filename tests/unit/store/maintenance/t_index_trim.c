@@ -216,7 +216,7 @@ static void
 an_erased_tag_is_retired_without_a_scan(void **state)
 {
 	struct fixture *f = *state;
-	struct erasure er = {.items = {{slice_str("a-1"), 0}}, .n = 1};
+	struct erasure er = {.items = {{.stream = slice_str("a-1")}}, .n = 1};
 	struct append a = {.kind = APPEND_EMPTY,
 	    .stream = slice_str(ERASURE_STREAM),
 	    .expected = EXPECT_ANY,

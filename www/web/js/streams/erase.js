@@ -42,7 +42,7 @@ function leftovers({ projections, connectors = [], copies, moreCopies }) {
 async function ask(choice, found, reason, isPartial) {
   let wantsFields = false;
   const events = several(found.events, "event"), what = isPartial ? "fields of " : "";
-  const narrow = h("button", { type: "button", onclick: () => { wantsFields = true; narrow.closest("dialog").close(); } }, "Erase only some fields…");
+  const narrow = h("button", { type: "button", onclick: () => { wantsFields = true; narrow.closest("dialog")?.close(); } }, "Erase only some fields…");
   const isAgreed = await confirmed(`Erase ${what}${subject(choice)}?`, [
     h("p", null, `This removes ${what || "the data and metadata of "}${events} in ${several(found.streams, "stream")} (${bytes(found.bytes)}). `,
       isPartial ? "Everything else stays." : "Numbers, IDs, types and times stay.", " You cannot undo this."),

@@ -442,7 +442,8 @@ send_erasure(struct erasure_item item, size_t cut)
 {
 	struct append a = {
 	    .kind = APPEND_EMPTY, .stream = slice_str(ERASURE_STREAM)};
-	const struct erasure er = {{{slice_str("a"), 1}, item}, 2};
+	const struct erasure er = {
+	    {{.stream = slice_str("a"), .number = 1}, item}, 2};
 	struct forward_request *f;
 	struct buf b = {0};
 	enum err e;
