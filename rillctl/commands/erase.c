@@ -293,6 +293,14 @@ print_leftover(const json_t *finding)
 }
 
 static void
+print_unchecked(const json_t *finding)
+{
+	print_subject("unchecked", finding);
+	puts(": look at this copy, since this run does not know all the erased "
+	     "values");
+}
+
+static void
 print_findings(
     const json_t *findings, const char *label, void (*print)(const json_t *))
 {
@@ -322,6 +330,8 @@ print_survey(const json_t *result, bool is_dry_run)
 	    json_object_get(result, "skipped"), "skipped", print_skipped);
 	print_findings(
 	    json_object_get(result, "leftovers"), "left over", print_leftover);
+	print_findings(
+	    json_object_get(result, "unchecked"), "unchecked", print_unchecked);
 	if (object_flag(result, "moreValues"))
 		puts("There were too many values to look for each in all "
 		     "events; use \"rillctl find --everywhere\".");

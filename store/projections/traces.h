@@ -38,13 +38,13 @@ struct traces {
 	struct projection_readers readers;
 	struct traces_copy *copies; /* but for those that are erased */
 	size_t ncopies;
-	size_t max_copies; /* may be changed before the search */
-	bool has_more;     /* a bound was reached, or reading failed */
+	size_t max_copies;    /* may be changed before the search */
+	bool has_more;        /* a bound was reached, or reading failed */
+	bool had_projections; /* else there are no copies */
 
 	/* Private. */
 	struct store *store;
 	struct guid *causes; /* a set */
-	bool had_projections;
 	size_t ncauses;
 	uint64_t next, end; /* positions that are left to read */
 	uint64_t read, bytes;
@@ -64,7 +64,10 @@ bool traces_has(const struct traces *, struct slice stream, int64_t number);
 /* Whether a member of the metadata only says where an event comes from. */
 bool traces_is_provenance(struct slice name);
 
-/* Find the copies: once, after the last event was added. */
+/*
+ * Find the copies of the events that were added.  A further call adds those
+ * that are new.
+ */
 void traces_search(struct traces *);
 
 #endif

@@ -167,7 +167,8 @@ erasure_find_fields(struct txn *tx, const struct event *stored,
 
 	if (e == ERR_OK || e == ERR_NO_EVENT)
 		e = field_erasure_apply(&x, buf_slice(&own), &copy);
-	if (e == ERR_OK && explains(other.fields, *stored, &copy)) {
+	if (e == ERR_OK && (explains(other.fields, *stored, other.event) ||
+			       explains(other.fields, *stored, &copy))) {
 		buf_add_slice(list, field_list_for(other.fields, stored->type));
 		e = buf_error(list);
 	} else if (e == ERR_OK) {

@@ -198,10 +198,22 @@ def test_a_copy_keeps_what_is_known_to_be_no_erased_value(node: Node, name: str,
     if is_second_run:
         erase(node, stream=name, fields=ADDRESS)
     done = erase(node, stream=name, fields=ADDRESS, includingCopies=True)
-    assert [copy["onlyFields"] for copy in done["copies"]] == [not is_second_run, *[False] * 4]
-    first = "" if is_second_run else FORGOTTEN | {"invoice": 4711}
-    assert [line["data"] for line in lines(node, f"copy-{name}")] == [first, {"total": 20}, *[""] * 4]
+    left = [FORGOTTEN | {"invoice": 4711}, {"total": 20}, *[""] * 4]
+    assert [line["data"] for line in lines(node, f"copy-{name}")] == left
+    assert listed(done["unchecked"], "number") == ([(0,)] if is_second_run else [])
     assert erase(node, stream=name, fields=ADDRESS, includingCopies=True)["copies"] == []
+    assert [line["data"] for line in lines(node, f"copy-{name}")] == left
+
+
+@pytest.mark.parametrize("more", [{"fields": ADDRESS}, {}])
+def test_copies_go_first_so_that_a_repeat_still_finds_them(node: Node, name: str, more: dict) -> None:
+    projections.make(node, name, f'fromStream("{name}").when({{$any: (s, e) => {{ emit("copy-{name}", "copied", e.body); }}}})', emit="yes")
+    write(node, name, [event(ORDER)])
+    wait_until(lambda: lines(node, f"copy-{name}"), START_SECONDS, "it has emitted it")
+    erase(node, stream=name, includingCopies=True, **more)
+    copies, completed = lines(node, "$erasures")[-2:]
+    assert (copies["eventType"], completed["eventType"]) == ("$CopiesErased", "$ErasureCompleted")
+    assert copies["data"]["erasureId"] == completed["data"]["erasureId"]
 
 
 def test_what_a_projection_remembers_or_puts_in_a_name_is_found(node: Node, name: str) -> None:

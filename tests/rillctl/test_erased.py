@@ -97,4 +97,5 @@ def test_a_move_follows_an_erasure_of_fields(target, tmp_path, scheme):
             erase(source, stream="order-1", number=number, fields=[{"field": field, "value": {"city": "-"}}])
             migrate(target, old)
             assert lines(target, "order-1") == lines(source, "order-1")
+        erase(source, stream="order-1", fields=[{"field": "/a", "value": "another"}])
         assert ", 0 differ" in migrate(target, old, "--verify")

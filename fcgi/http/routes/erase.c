@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "fcgi/http/formats/json_body_syntax.h"
 #include "fcgi/http/formats/json_out.h"
@@ -45,9 +46,10 @@ struct findings {
 	struct parked_scan parked;
 	struct senders senders;
 	struct user_index_state user;
-	struct field_survey survey; /* only of an erasure of fields */
-	struct erasure_item
-	    *copies; /* for each of the traces; no stream: clean */
+	struct field_survey survey;  /* only of an erasure of fields */
+	struct erasure_item *copies; /* of the traces; no stream: it is clean */
+	size_t ncopies;
+	uint64_t next; /* a position: events before it have been recorded */
 };
 
 /* Returns what is wrong with the member, or NULL. */
@@ -370,6 +372,7 @@ print_result(
 		print_findings(&o, "changes", &f->survey.changes);
 		print_findings(&o, "skipped", &f->survey.skipped);
 		print_findings(&o, "leftovers", &f->survey.leftovers);
+		print_findings(&o, "unchecked", &f->survey.unchecked);
 		json_out_bool_member(&o, "moreValues", f->survey.has_more);
 		print_computed_indexes(&o, f->user.indexes);
 	}
@@ -390,6 +393,9 @@ record_event(void *arg, const struct entry *e)
 {
 	struct findings *f = arg;
 
+	if (e->event.position < f->next)
+		return;
+	f->next = e->event.position + 1;
 	if (f->erase->fields.n > 0)
 		field_survey_add(&f->survey, e);
 	senders_add(&f->senders, e);
@@ -415,17 +421,19 @@ static enum err
 plan_copies(struct store *st, struct findings *f)
 {
 	const struct traces *t = &f->traces;
-	size_t i;
+	struct erasure_item *item;
 	enum err e = ERR_OK;
 
-	f->copies = xcalloc(t->ncopies + 1, sizeof(*f->copies));
-	for (i = 0; i < t->ncopies && e == ERR_OK; i++) {
-		f->copies[i].stream = slice_str(t->copies[i].stream);
-		f->copies[i].number = t->copies[i].number;
+	f->copies = xrealloc(f->copies, (t->ncopies + 1) * sizeof(*f->copies));
+	for (; f->ncopies < t->ncopies && e == ERR_OK; f->ncopies++) {
+		item = &f->copies[f->ncopies];
+		*item = (struct erasure_item){
+		    .stream = slice_str(t->copies[f->ncopies].stream),
+		    .number = t->copies[f->ncopies].number};
 		if (f->erase->fields.n > 0 &&
-		    (e = field_survey_plan_copy(
-			 &f->survey, st, &f->copies[i])) == ERR_NO_EVENT) {
-			f->copies[i].stream.n = 0;
+		    (e = field_survey_plan_copy(&f->survey, st, item)) ==
+			ERR_NO_EVENT) {
+			item->stream.n = 0;
 			e = ERR_OK;
 		}
 	}
@@ -433,14 +441,13 @@ plan_copies(struct store *st, struct findings *f)
 }
 
 static enum err
-erase_emitted(struct store *st, const struct findings *f)
+erase_emitted(struct store *st, const struct findings *f, size_t from)
 {
-	const struct traces *t = &f->traces;
-	struct erasure_item *items = xcalloc(t->ncopies + 1, sizeof(*items));
+	struct erasure_item *items = xcalloc(f->ncopies + 1, sizeof(*items));
 	size_t i, n = 0;
 	enum err e;
 
-	for (i = 0; i < t->ncopies; i++) {
+	for (i = from; i < f->ncopies; i++) {
 		items[n] = f->copies[i];
 		n += items[n].stream.n > 0 &&
 		     erasure_is_allowed(items[n].stream, items[n].number);
@@ -450,25 +457,52 @@ erase_emitted(struct store *st, const struct findings *f)
 	return e;
 }
 
+/* Find those that were written since the last call, and erase them if asked. */
 static enum err
-follow_up(struct store *st, struct findings *f)
+follow_copies(struct store *st, struct findings *f)
 {
 	const struct erase *er = f->erase;
+	const size_t from = f->ncopies;
 	enum err e;
 
 	if (er->with_copies)
 		f->traces.max_copies = TRACES_MAX_CAUSES;
 	traces_search(&f->traces);
+	e = plan_copies(st, f);
+	return e == ERR_OK && er->with_copies && !er->is_dry_run
+		   ? erase_emitted(st, f, from)
+		   : e;
+}
+
+/*
+ * Once the events have lost their tag and their values, the repeat of an
+ * interrupted erasure could neither find their copies nor judge them.
+ */
+static enum err
+erase_copies_first(struct store *st, struct erase *er, struct findings *f)
+{
+	struct erase dry = *er;
+	enum err e;
+
+	if (!er->with_copies || er->is_dry_run || !f->traces.had_projections)
+		return ERR_OK;
+	dry.is_dry_run = true;
+	e = erase_run(st, &dry);
+	memcpy(er->id, dry.id, sizeof(er->id));
+	return e == ERR_OK ? follow_copies(st, f) : e;
+}
+
+static enum err
+follow_up(struct store *st, struct findings *f)
+{
+	const struct erase *er = f->erase;
+	enum err e = follow_copies(st, f);
+
 	partition_scan_run(&f->partitions, st, &f->traces.readers);
-	if ((e = plan_copies(st, f)) != ERR_OK ||
-	    (er->fields.n > 0 &&
-		(e = transaction_read(st, user_index_state_read, &f->user)) !=
-		    ERR_OK))
-		return e;
-	if (er->with_copies && !er->is_dry_run &&
-	    (e = erase_emitted(st, f)) != ERR_OK)
-		return e;
-	if ((e = parked_scan_run(st, &f->parked)) != ERR_OK || er->is_dry_run)
+	if (e == ERR_OK && er->fields.n > 0)
+		e = transaction_read(st, user_index_state_read, &f->user);
+	if (e != ERR_OK || (e = parked_scan_run(st, &f->parked)) != ERR_OK ||
+	    er->is_dry_run)
 		return e;
 	return erase_copies(st, er, f->parked.found, f->parked.n);
 }
@@ -492,7 +526,9 @@ run_erasure(struct request *r, struct erase er)
 		    "None of these events has any of these fields, so nothing "
 		    "was erased. Capitals matter; a dry run says what each "
 		    "event lacks.");
-	else if (e == ERR_OK && (e = erase_run(st, &er)) == ERR_OK &&
+	else if (e == ERR_OK &&
+		 (e = erase_copies_first(st, &er, &f)) == ERR_OK &&
+		 (e = erase_run(st, &er)) == ERR_OK &&
 		 (e = follow_up(st, &f)) == ERR_OK)
 		print_result(r, &er, &f);
 	else

@@ -389,7 +389,8 @@ erase_run(struct store *st, struct erase *request)
 	p->scan.choice = request->choice;
 	p->scan.page = page_new();
 	guid_random(&id);
-	guid_print(request->id, &id);
+	if (request->id[0] == '\0')
+		guid_print(request->id, &id);
 	if ((e = submit_catch_up(st)) == ERR_OK)
 		e = transaction_read_end(st, &p->scan.end);
 	while (e == ERR_OK && !p->scan.is_done)

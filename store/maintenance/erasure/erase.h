@@ -54,7 +54,7 @@ struct erase {
 	bool with_copies; /* what projections wrote is to be erased too */
 	erase_each_f *each;
 	void *arg;
-	char id[GUID_TEXT_LEN + 1]; /* out: of its records */
+	char id[GUID_TEXT_LEN + 1]; /* of its records; made unless it is set */
 	struct erase_counts counts; /* out; after a failure, up to there */
 	bool has_scavenged; /* out: some of a stream's chosen events are gone */
 };
@@ -71,7 +71,7 @@ struct erase {
 enum err erase_run(struct store *, struct erase *);
 
 /*
- * Erase the copies that were found after erase_run(); all must be allowed. Each
+ * Erase the copies that a run has led to, dry or not; all must be allowed. Each
  * change writes $CopiesErased.  A partition's result stream with nothing else
  * in it is deleted, so that a purge removes its name.  Errors as above.
  */

@@ -171,16 +171,16 @@ seek_in_text(struct field_survey *s, const char *in, struct slice text)
 		    buf_slice(&s->path));
 }
 
-/* Remember what an event keeps; or count what only a copy has, if it counts. */
+/* Remember what an event keeps; or count what only a copy has. */
 static void
-note_kept(struct field_survey *s, struct slice text, bool counts)
+note_kept(struct field_survey *s, struct slice text, size_t *strangers)
 {
 	const uint64_t hash = hash_bytes(0, text);
 	const char *key = (const char *)&hash;
 
 	if (s->entry == NULL)
-		s->strangers += counts && json_object_getn(s->kept, key,
-					      sizeof(hash)) == NULL;
+		*strangers += text.n > 0 && json_object_getn(s->kept, key,
+						sizeof(hash)) == NULL;
 	else if (json_object_size(s->kept) < MAX_KEPT)
 		json_object_setn_new_nocheck(
 		    s->kept, key, sizeof(hash), json_true());
@@ -197,7 +197,7 @@ note_boolean(struct field_survey *s, struct json_value v)
 	buf_reset(&s->text);
 	buf_add_slice(&s->text, slice_from(buf_slice(&s->path), at));
 	buf_add_slice(&s->text, v.text);
-	note_kept(s, buf_slice(&s->text), true);
+	note_kept(s, buf_slice(&s->text), &s->strangers);
 }
 
 static void seek_below(struct field_survey *, const char *, struct json_value);
@@ -210,7 +210,7 @@ seek_in_scalar(struct field_survey *s, const char *in, struct json_value v)
 	const struct slice text = text_of(s, v);
 	struct buf inner = {0};
 
-	note_kept(s, text, true);
+	note_kept(s, text, &s->strangers);
 	seek_in_text(s, in, text);
 	if (s->leftovers.n > before || slice_find(text, '\\') == text.n)
 		return;
@@ -247,7 +247,8 @@ seek_below(struct field_survey *s, const char *in, struct json_value v)
 		if (has_stamp && traces_is_provenance(name))
 			continue;
 		json_pointer_add_name(&s->path, name);
-		note_kept(s, name, s->has_lost_before || !is_identifier(name));
+		note_kept(s, name,
+		    is_identifier(name) ? &s->strange_names : &s->strangers);
 		seek_in_text(s, in, text_of(s, as_string(name)));
 		seek_below(s, in, v);
 		s->path.n = n;
@@ -263,7 +264,7 @@ seek_in_part(struct field_survey *s, const char *in, struct slice part)
 	if (json_parse(&v, encoding_skip_bom(part), NULL)) {
 		seek_below(s, in, v);
 	} else {
-		note_kept(s, part, part.n > 0);
+		note_kept(s, part, &s->strangers);
 		seek_in_text(s, in, part);
 	}
 }
@@ -355,6 +356,7 @@ field_survey_init(
 	*s = (struct field_survey){.changes.listed = json_array(),
 	    .skipped.listed = json_array(),
 	    .leftovers.listed = json_array(),
+	    .unchecked.listed = json_array(),
 	    .request = request,
 	    .erasure = {.on_value = collect_values, .arg = s},
 	    .values = json_object(),
@@ -365,7 +367,6 @@ field_survey_init(
 	first.arg = s;
 	e = erase_run(st, &first);
 	s->is_futile = s->missing > 0 && s->found == 0 && !first.has_scavenged;
-	s->erasure.on_missing = note_missing;
 	return e == ERR_OK ? s->error : e;
 }
 
@@ -375,6 +376,7 @@ field_survey_fini(struct field_survey *s)
 	json_decref(s->changes.listed);
 	json_decref(s->skipped.listed);
 	json_decref(s->leftovers.listed);
+	json_decref(s->unchecked.listed);
 	json_decref(s->values);
 	json_decref(s->own);
 	json_decref(s->kept);
@@ -391,6 +393,7 @@ field_survey_add(struct field_survey *s, const struct entry *e)
 	struct event after = e->event;
 
 	s->entry = e;
+	s->erasure.on_missing = note_missing;
 	if (!try_fields(s, e->stream, &after))
 		return;
 	if (x->found + x->missing == 0)
@@ -430,11 +433,10 @@ can_keep_rest(struct field_survey *s, struct slice stream, struct event *copy)
 {
 	const struct field_erasure *x = &s->erasure;
 	const uint64_t leftovers = s->leftovers.n;
-	const bool was_marked = event_has_erased_fields(stream, copy);
 	bool can;
 
 	s->entry = NULL;
-	s->strangers = 0;
+	s->strangers = s->strange_names = 0;
 	s->erasure.on_missing = NULL;
 	if (!try_fields(s, stream, copy))
 		return false;
@@ -442,10 +444,8 @@ can_keep_rest(struct field_survey *s, struct slice stream, struct event *copy)
 		seek_in_part(s, "data", copy->data);
 	seek_in_part(s, "metadata", copy->metadata);
 	can = s->leftovers.n == leftovers &&
-	      (s->strangers == 0 ||
-		  (x->found > 0 && x->missing == 0 &&
-		      (was_marked || (x->has_changed && !s->has_lost_before &&
-					 !s->has_more))));
+	      (s->strangers == 0 || (event_has_erased_fields(stream, copy) &&
+					x->found > 0 && x->missing == 0));
 	s->leftovers.n = leftovers;
 	return can;
 }
@@ -456,16 +456,22 @@ field_survey_plan_copy(
     struct field_survey *s, struct store *st, struct erasure_item *item)
 {
 	struct copy_lookup l = {.item = item, .page = page_new()};
+	struct entry copy = {.stream = item->stream};
 	enum err e = transaction_read(st, read_copy, &l);
+	bool keeps_rest = false;
 
-	if (e == ERR_OK && !name_is_system(item->stream) &&
-	    can_keep_rest(s, item->stream, &l.event)) {
+	copy.event = l.event;
+	if (e == ERR_OK && !name_is_system(item->stream)) {
+		keeps_rest = can_keep_rest(s, item->stream, &l.event);
+		seek_in_names(s, &copy);
+	}
+	if (keeps_rest) {
+		if ((s->has_lost_before || s->has_more) &&
+		    s->strangers + s->strange_names > 0)
+			add_finding(s, &s->unchecked, true);
 		item->fields = field_list_for(s->request->fields, l.event.type);
 		e = s->erasure.has_changed ? ERR_OK : ERR_NO_EVENT;
 	}
-	if (l.event.type.n > 0 && !name_is_system(item->stream))
-		seek_in_names(s,
-		    &(struct entry){.stream = item->stream, .event = l.event});
 	s->entry = NULL;
 	page_free(&l.page);
 	return e;

@@ -27,6 +27,7 @@ struct field_survey {
 	struct survey_findings changes; /* listed only in a dry run */
 	struct survey_findings skipped; /* a field is not there, or not JSON */
 	struct survey_findings leftovers;
+	struct survey_findings unchecked; /* copies that may have such */
 	bool has_more;  /* too many values: each is sought only in its event */
 	bool is_futile; /* fields were sought in events, but none has any */
 
@@ -36,7 +37,7 @@ struct field_survey {
 	const struct entry *entry;
 	json_t *values, *own; /* sets: of all events, and of the one in hand */
 	json_t *kept;         /* hashes of the values and names that stay */
-	size_t strangers;     /* of a copy's values, those that are not kept */
+	size_t strangers, strange_names; /* what a copy has that is not kept */
 	bool has_lost_before; /* so not all erased values are known */
 	struct buf path, text, folded;
 	uint64_t found, missing; /* fields, in the first pass */
@@ -58,10 +59,11 @@ void field_survey_add(struct field_survey *, const struct entry *);
 
 /*
  * Decide what a projection's copy loses.  The item gets fields if no erased
- * value stands elsewhere in it, and either it has all the fields and those
- * values are known, or its other values are ones that the events keep.  Else
- * nobody knows what the projection has made of them, and all must go.
- * ERR_NO_EVENT: it has nothing to lose.  Else as transaction_read().
+ * value stands elsewhere in it, and either it has all the fields, or its other
+ * values are ones that the events keep.  Else nobody knows what the projection
+ * has made of them, and all must go.  A repeat decides alike, but no longer
+ * knows the values, so it lists the copy as unchecked.  ERR_NO_EVENT: it has
+ * nothing to lose.  Else as transaction_read().
  */
 enum err field_survey_plan_copy(
     struct field_survey *, struct store *, struct erasure_item *);

@@ -7,7 +7,7 @@ import { isJson } from "../widgets/json.js";
  * @typedef {{ data: string, metadata: string }} Content
  * @typedef {{ stream: string, number: number, type: string, in?: string, field?: string, why?: string, before?: Content, after?: Content }} Finding
  * @typedef {{ count: number, listed: Finding[] }} Findings
- * @typedef {{ changes?: Findings, skipped?: Findings, leftovers?: Findings, moreValues?: boolean, indexes?: string[] }} Survey
+ * @typedef {{ changes?: Findings, skipped?: Findings, leftovers?: Findings, unchecked?: Findings, moreValues?: boolean, indexes?: string[] }} Survey
  */
 
 /**
@@ -57,11 +57,12 @@ function cause(skipped) {
 }
 
 /** Nothing for an erasure of whole events. @param {Survey} survey @param {boolean} isPreview */
-export function findings({ changes, skipped, leftovers, moreValues, indexes = [] }, isPreview) {
+export function findings({ changes, skipped, leftovers, unchecked, moreValues, indexes = [] }, isPreview) {
   return [
     isPreview && listing("These events change:", changes, difference),
     listing("These fields are skipped:", skipped, cause),
     listing("An erased value stays here:", leftovers, (left) => `, in its ${left.in}${left.field ? ` at ${left.field}` : ""}`),
+    listing("These copies cannot be checked, since not all erased values are known:", unchecked, () => null),
     moreValues && h("p", null, "There were too many values to look for each in all events."),
     indexes.length > 0 && h("p", null, `These computed indexes leave the events out until you fill them anew: ${indexes.join(", ")}.`),
   ];
