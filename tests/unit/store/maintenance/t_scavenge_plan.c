@@ -120,7 +120,7 @@ events_that_are_shown_again_meanwhile_stay(void **state)
 static void
 erase_first(struct fixture *f)
 {
-	struct erasure er = {.items = {{slice_str("s"), 0}}, .n = 1};
+	struct erasure er = {.items = {{.stream = slice_str("s")}}, .n = 1};
 	struct append a = {.kind = APPEND_EMPTY,
 	    .stream = slice_str(ERASURE_STREAM),
 	    .expected = EXPECT_ANY,
