@@ -13,6 +13,8 @@
 
 #define READ "/event_store.client.streams.Streams/Read"
 
+#define BARE_SECONDS 3 /* for a call without a request */
+
 #define OUT_OF_RANGE 11 /* the status for a position that a Rill has lost */
 
 /* 0001-01-01 and the last tick of 9999: the times that .NET has. */
@@ -274,4 +276,16 @@ rpc_read_last(struct ctl_http *h, struct ctl_call *call,
 	    .timeout_ms = timeout_ms};
 
 	return rpc_read_get(h, &r, call, page);
+}
+
+bool
+rpc_read_is_refused(struct ctl_http *h, struct ctl_call *call)
+{
+	struct ctl_call bare = {
+	    .path = READ, .body = slice("", 0), .seconds = BARE_SECONDS};
+
+	if (rpc_call_stream(h, &bare) != ERR_DENIED)
+		return false;
+	*call = bare;
+	return true;
 }

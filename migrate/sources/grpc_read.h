@@ -58,4 +58,12 @@ enum err rpc_read_get(struct ctl_http *, const struct rpc_read *,
 enum err rpc_read_last(struct ctl_http *, struct ctl_call *,
     struct event_page *, int64_t timeout_ms);
 
+/*
+ * Whether the server refuses the caller a read before it has seen the request.
+ * If so, the call becomes that refusal.  libcurl 7.88 drops such an answer if
+ * it comes before the body is sent, and reports an error of HTTP/2; so this
+ * asks without a body.
+ */
+bool rpc_read_is_refused(struct ctl_http *, struct ctl_call *);
+
 #endif

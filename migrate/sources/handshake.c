@@ -310,6 +310,9 @@ connect_by_grpc(
 
 	if (e == ERR_OK || ctl_progress_is_to_stop())
 		return e;
+	if (call.status == 0 && call.cause == CTL_HTTP_OTHER &&
+	    rpc_read_is_refused(h, &call))
+		e = ERR_DENIED;
 	if (a->n > 1 && !rpc_has_response(&call))
 		node = find_live_node(a, &call);
 	if (rpc_has_response(&call))

@@ -2,6 +2,7 @@
 
 import re
 import shlex
+import socket
 import socketserver
 import subprocess
 import threading
@@ -81,6 +82,36 @@ def test_a_wrong_password_is_named(rehearse, version):
         said = rehearse(f"{old.url} --user admin", 77, password="secret")[0]
     assert "rejected the login admin or its password" in said
     assert "RILL_PASSWORD" in said and "secret" not in said
+
+
+class EarlyRefusal(socketserver.StreamRequestHandler):
+    """As libcurl 7.88 sees a refusal that overtakes the body: a reset, unless the call has no body."""
+
+    def send_frame(self, kind: int, flags: int, stream: bytes, payload: bytes) -> None:
+        self.wfile.write(len(payload).to_bytes(3) + bytes([kind, flags]) + stream + payload)
+
+    def handle(self) -> None:
+        data, headers, reset, settings, end_stream, end_headers = 0, 1, 3, 4, 1, 4
+        if not self.request.recv(3, socket.MSG_PEEK).startswith(b"PRI"):
+            return
+        self.rfile.read(24)
+        self.send_frame(settings, 0, bytes(4), b"")
+        while len(head := self.rfile.read(9)) == 9:
+            payload = self.rfile.read(int.from_bytes(head[:3]))
+            if head[3] == data and payload:
+                self.send_frame(reset, 0, head[5:], bytes([0, 0, 0, 2]))
+            elif head[3] in (data, headers) and head[4] & end_stream:
+                self.send_frame(headers, end_stream | end_headers, head[5:], b"\x08\x03401")
+
+
+def test_a_refusal_that_overtakes_the_request_is_named(rehearse):
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), EarlyRefusal) as server:
+        threading.Thread(target=server.serve_forever).start()
+        try:
+            said = rehearse(f"esdb://admin@127.0.0.1:{server.server_address[1]}?tls=false", 77)[0]
+        finally:
+            server.shutdown()
+    assert "rejected the login admin" in said
 
 
 def test_a_password_file_may_come_from_windows(rehearse, tmp_path):
