@@ -33,7 +33,7 @@ TOLD_OTHERWISE = {
     ("store/write/erasure.c", "erasure_find_fields", "own"): "tbl_backup_get_fields()",
     ("store/events/field_erasure.c", "field_list_merge", "merged"): "it replaces the caller's",
     ("store/maintenance/one_stream/erased_since.c", "add_listed", "own"): "tbl_backup_all_erasures()",
-    ("store/maintenance/repair/protection.c", "repeat_rows", "records"): "tbl_backup_all_erasures()",
+    ("store/maintenance/repair/erasures.c", "repeat_rows", "records"): "tbl_backup_all_erasures()",
     ("store/bdb/continuous_backup/backup_rows.c", "move_erasures", "row"): "copy_row()",
     ("store/bdb/continuous_backup/backup_rows.c", "tbl_backup_get_fields", "row"): "copy_row()",
     ("fcgi/http/routes/erase.c", "serve_erasure", "lists"): "defaults_copy_personal_fields()",

@@ -6,7 +6,6 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "fcgi/http/formats/json_body_syntax.h"
 #include "fcgi/http/formats/json_out.h"
@@ -17,40 +16,19 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/consistent_read.h"
 #include "fcgi/service/members.h"
-#include "lib/alloc.h"
 #include "lib/identity.h"
 #include "lib/json/string.h"
 #include "lib/logging/log.h"
 #include "store/access/defaults.h"
 #include "store/bdb/tables/switchover.h"
-#include "store/connectors/senders.h"
 #include "store/events/derived_name.h"
 #include "store/events/tag.h"
-#include "store/index/user/registry.h"
-#include "store/maintenance/erasure/erase.h"
-#include "store/maintenance/erasure/field_survey.h"
-#include "store/maintenance/erasure/parked_scan.h"
+#include "store/maintenance/erasure/traced_erasure.h"
 #include "store/process/transaction.h"
 #include "store/process/writer/submit.h"
-#include "store/projections/partition_scan.h"
-#include "store/projections/traces.h"
 
 #define MAX_BODY   16384 /* bytes */
 #define MAX_REASON 1000
-
-/* Where else the data of the events is. */
-struct findings {
-	const struct erase *erase;
-	struct traces traces;
-	struct partition_scan partitions;
-	struct parked_scan parked;
-	struct senders senders;
-	struct user_index_state user;
-	struct field_survey survey;  /* only of an erasure of fields */
-	struct erasure_item *copies; /* of the traces; no stream: it is clean */
-	size_t ncopies;
-	uint64_t next; /* a position: events before it have been recorded */
-};
 
 /* Returns what is wrong with the member, or NULL. */
 static const char *
@@ -228,7 +206,7 @@ fail_erasure(struct request *r, const struct erase *er, enum err e)
 }
 
 static void
-print_copy(struct json_out *o, const struct findings *f, size_t i)
+print_copy(struct json_out *o, const struct traced_erasure *f, size_t i)
 {
 	const struct traces_copy *copy = &f->traces.copies[i];
 
@@ -250,7 +228,7 @@ print_copy(struct json_out *o, const struct findings *f, size_t i)
 }
 
 static void
-print_traces(struct json_out *o, const struct findings *f)
+print_traces(struct json_out *o, const struct traced_erasure *f)
 {
 	const struct traces *t = &f->traces;
 	size_t i;
@@ -356,7 +334,7 @@ print_computed_indexes(struct json_out *o, const struct user_indexes *u)
 
 static void
 print_result(
-    struct request *r, const struct erase *er, const struct findings *f)
+    struct request *r, const struct erase *er, const struct traced_erasure *f)
 {
 	struct json_out o = {.buf = &r->reply.body};
 
@@ -387,159 +365,22 @@ print_result(
 	json_out_close(&o, '}');
 }
 
-/* An erase_each_f. */
-static void
-record_event(void *arg, const struct entry *e)
-{
-	struct findings *f = arg;
-
-	if (e->event.position < f->next)
-		return;
-	f->next = e->event.position + 1;
-	if (f->erase->fields.n > 0)
-		field_survey_add(&f->survey, e);
-	senders_add(&f->senders, e);
-	traces_add(&f->traces, e);
-	if (f->traces.readers.n > 0)
-		partition_scan_add(&f->partitions, e);
-}
-
-/* The events of a chosen stream count even if they have been scavenged. */
-static bool
-is_chosen(void *arg, const struct erasure_item *item)
-{
-	const struct findings *f = arg;
-	const struct erasure_choice *c = &f->erase->choice;
-
-	return traces_has(&f->traces, item->stream, item->number) ||
-	       (slice_eq(c->stream, item->stream) &&
-		   (c->number == EVENT_NUMBER_NONE ||
-		       c->number == item->number));
-}
-
-static enum err
-plan_copies(struct store *st, struct findings *f)
-{
-	const struct traces *t = &f->traces;
-	struct erasure_item *item;
-	enum err e = ERR_OK;
-
-	f->copies = xrealloc(f->copies, (t->ncopies + 1) * sizeof(*f->copies));
-	for (; f->ncopies < t->ncopies && e == ERR_OK; f->ncopies++) {
-		item = &f->copies[f->ncopies];
-		*item = (struct erasure_item){
-		    .stream = slice_str(t->copies[f->ncopies].stream),
-		    .number = t->copies[f->ncopies].number};
-		if (f->erase->fields.n > 0 &&
-		    (e = field_survey_plan_copy(&f->survey, st, item)) ==
-			ERR_NO_EVENT) {
-			item->stream.n = 0;
-			e = ERR_OK;
-		}
-	}
-	return e;
-}
-
-static enum err
-erase_emitted(struct store *st, const struct findings *f, size_t from)
-{
-	struct erasure_item *items = xcalloc(f->ncopies + 1, sizeof(*items));
-	size_t i, n = 0;
-	enum err e;
-
-	for (i = from; i < f->ncopies; i++) {
-		items[n] = f->copies[i];
-		n += items[n].stream.n > 0 &&
-		     erasure_is_allowed(items[n].stream, items[n].number);
-	}
-	e = erase_copies(st, f->erase, items, n);
-	free(items);
-	return e;
-}
-
-/* Find those that were written since the last call, and erase them if asked. */
-static enum err
-follow_copies(struct store *st, struct findings *f)
-{
-	const struct erase *er = f->erase;
-	const size_t from = f->ncopies;
-	enum err e;
-
-	if (er->with_copies)
-		f->traces.max_copies = TRACES_MAX_CAUSES;
-	traces_search(&f->traces);
-	e = plan_copies(st, f);
-	return e == ERR_OK && er->with_copies && !er->is_dry_run
-		   ? erase_emitted(st, f, from)
-		   : e;
-}
-
-/*
- * Once the events have lost their tag and their values, the repeat of an
- * interrupted erasure could neither find their copies nor judge them.
- */
-static enum err
-erase_copies_first(struct store *st, struct erase *er, struct findings *f)
-{
-	struct erase dry = *er;
-	enum err e;
-
-	if (!er->with_copies || er->is_dry_run || !f->traces.had_projections)
-		return ERR_OK;
-	dry.is_dry_run = true;
-	e = erase_run(st, &dry);
-	memcpy(er->id, dry.id, sizeof(er->id));
-	return e == ERR_OK ? follow_copies(st, f) : e;
-}
-
-static enum err
-follow_up(struct store *st, struct findings *f)
-{
-	const struct erase *er = f->erase;
-	enum err e = follow_copies(st, f);
-
-	partition_scan_run(&f->partitions, st, &f->traces.readers);
-	if (e == ERR_OK && er->fields.n > 0)
-		e = transaction_read(st, user_index_state_read, &f->user);
-	if (e != ERR_OK || (e = parked_scan_run(st, &f->parked)) != ERR_OK ||
-	    er->is_dry_run)
-		return e;
-	return erase_copies(st, er, f->parked.found, f->parked.n);
-}
-
 static void
 run_erasure(struct request *r, struct erase er)
 {
-	struct store *st = r->server->store;
-	struct findings f = {
-	    .erase = &er, .parked = {.is_chosen = is_chosen, .arg = &f}};
-	enum err e = traces_init(&f.traces, st);
+	struct traced_erasure t;
+	const enum err e = traced_erasure_run(&t, r->server->store, &er);
 
-	er.each = record_event;
-	er.arg = &f;
 	if (e == ERR_OK)
-		e = senders_init(&f.senders, st);
-	if (e == ERR_OK && er.fields.n > 0)
-		e = field_survey_init(&f.survey, st, &er);
-	if (e == ERR_OK && f.survey.is_futile && !er.is_dry_run)
-		fail_because(r, ERR_INVALID,
+		print_result(r, &er, &t);
+	else if (e == ERR_INVALID && t.survey.is_futile)
+		fail_because(r, e,
 		    "None of these events has any of these fields, so nothing "
 		    "was erased. Capitals matter; a dry run says what each "
 		    "event lacks.");
-	else if (e == ERR_OK &&
-		 (e = erase_copies_first(st, &er, &f)) == ERR_OK &&
-		 (e = erase_run(st, &er)) == ERR_OK &&
-		 (e = follow_up(st, &f)) == ERR_OK)
-		print_result(r, &er, &f);
 	else
 		fail_erasure(r, &er, e);
-	free(f.copies);
-	user_indexes_release(&f.user.indexes);
-	field_survey_fini(&f.survey);
-	senders_fini(&f.senders);
-	parked_scan_fini(&f.parked);
-	partition_scan_fini(&f.partitions);
-	traces_fini(&f.traces);
+	traced_erasure_fini(&t);
 }
 
 static void

@@ -19,9 +19,7 @@
 #define MAX_LISTED      1000
 #define MAX_SHOWN       100 /* events before and after */
 #define MAX_SHOWN_BYTES ((size_t)1 << 20)
-#define MAX_VALUES      500 /* in a set: each is sought in every member */
 #define MAX_KEPT        100000
-#define MIN_SUBSTRING   4
 
 /* It lasts until the next call. */
 static struct slice
@@ -31,22 +29,9 @@ text_of(struct field_survey *s, struct json_value v)
 		return v.text;
 	buf_reset(&s->text);
 	json_unescape(&s->text, v.text);
-	s->has_more |= buf_failed(&s->text);
+	if (buf_failed(&s->text))
+		s->error = ERR_NO_MEMORY;
 	return buf_slice(&s->text);
-}
-
-/* Likewise. */
-static struct slice
-fold_case(struct field_survey *s, struct slice text)
-{
-	size_t i;
-
-	buf_reset(&s->folded);
-	buf_add_slice(&s->folded, text);
-	s->has_more |= buf_failed(&s->folded);
-	for (i = 0; i < s->folded.n; i++)
-		s->folded.p[i] = (char)tolower((unsigned char)s->folded.p[i]);
-	return buf_slice(&s->folded);
 }
 
 static struct json_value
@@ -54,19 +39,6 @@ as_string(struct slice raw_name)
 {
 	return (struct json_value){
 	    JSON_KIND_STRING, slice(raw_name.p - 1, raw_name.n + 2)};
-}
-
-static void
-add_value(struct field_survey *s, struct slice value)
-{
-	json_t *set = s->has_more ? s->own : s->values;
-
-	value = fold_case(s, value);
-	if (value.n > 0 && json_object_getn(set, value.p, value.n) == NULL &&
-	    (json_object_size(set) == MAX_VALUES ||
-		json_object_setn_new_nocheck(
-		    set, value.p, value.n, json_true()) != 0))
-		s->has_more = true;
 }
 
 static bool
@@ -78,6 +50,15 @@ is_identifier(struct slice name)
 				 name.p[i] == '_' || name.p[i] == '$'))
 		i++;
 	return i == name.n && (i == 0 || !isdigit((unsigned char)name.p[0]));
+}
+
+static void
+add_value(struct field_survey *s, struct slice value)
+{
+	if (!s->has_more)
+		s->has_more = !value_set_add(&s->values, value);
+	if (s->has_more)
+		value_set_add(&s->own, value);
 }
 
 /* The on_value of a field_erasure. */
@@ -99,45 +80,6 @@ collect_values(void *arg, struct json_value v)
 			add_value(s, text_of(s, as_string(name)));
 		collect_values(s, v);
 	}
-}
-
-static bool
-is_letter_at(struct slice text, size_t i)
-{
-	return i < text.n && isalnum((unsigned char)text.p[i]);
-}
-
-/* A small number would be found in most times and amounts. */
-static bool
-holds(struct slice text, struct slice value)
-{
-	const char *found;
-	size_t at = 0;
-
-	if (value.n < MIN_SUBSTRING && isdigit((unsigned char)value.p[0]))
-		return slice_eq(text, value);
-	for (; text.n - at >= value.n &&
-	       (found = memmem(text.p + at, text.n - at, value.p, value.n)) !=
-		   NULL;
-	     at++) {
-		at = (size_t)(found - text.p);
-		if (value.n >= MIN_SUBSTRING ||
-		    !(is_letter_at(text, at - 1) ||
-			is_letter_at(text, at + value.n)))
-			return true;
-	}
-	return false;
-}
-
-static bool
-holds_one_of(json_t *set, struct slice text)
-{
-	void *it = json_object_iter(set);
-
-	while (it != NULL && !holds(text, slice(json_object_iter_key(it),
-					      json_object_iter_key_len(it))))
-		it = json_object_iter_next(set, it);
-	return it != NULL;
 }
 
 /* Count a finding about the event in hand.  NULL: it is not to be listed. */
@@ -166,7 +108,7 @@ set_place(json_t *finding, const char *in, struct slice pointer)
 static void
 seek_in_text(struct field_survey *s, const char *in, struct slice text)
 {
-	if (holds_one_of(s->has_more ? s->own : s->values, fold_case(s, text)))
+	if (value_set_is_in(s->has_more ? &s->own : &s->values, text))
 		set_place(add_finding(s, &s->leftovers, true), in,
 		    buf_slice(&s->path));
 }
@@ -215,7 +157,9 @@ seek_in_scalar(struct field_survey *s, const char *in, struct json_value v)
 	if (s->leftovers.n > before || slice_find(text, '\\') == text.n)
 		return;
 	buf_add_slice(&inner, text);
-	if (!buf_failed(&inner) && json_parse(&v, buf_slice(&inner), NULL))
+	if (buf_failed(&inner))
+		s->error = ERR_NO_MEMORY;
+	else if (json_parse(&v, buf_slice(&inner), NULL))
 		seek_below(s, in, v);
 	buf_fini(&inner);
 }
@@ -322,7 +266,7 @@ try_fields(struct field_survey *s, struct slice stream, struct event *ev)
 
 	if (erasure_is_done(stream, ev))
 		return false;
-	json_object_clear(s->own);
+	value_set_clear(&s->own);
 	if ((e = field_erasure_apply(&s->erasure, s->request->fields, ev)) !=
 	    ERR_OK)
 		s->error = e;
@@ -359,8 +303,6 @@ field_survey_init(
 	    .unchecked.listed = json_array(),
 	    .request = request,
 	    .erasure = {.on_value = collect_values, .arg = s},
-	    .values = json_object(),
-	    .own = json_object(),
 	    .kept = json_object()};
 	first.is_dry_run = true;
 	first.each = collect_event;
@@ -377,13 +319,12 @@ field_survey_fini(struct field_survey *s)
 	json_decref(s->skipped.listed);
 	json_decref(s->leftovers.listed);
 	json_decref(s->unchecked.listed);
-	json_decref(s->values);
-	json_decref(s->own);
+	value_set_fini(&s->values);
+	value_set_fini(&s->own);
 	json_decref(s->kept);
 	field_erasure_fini(&s->erasure);
 	buf_fini(&s->path);
 	buf_fini(&s->text);
-	buf_fini(&s->folded);
 }
 
 void
@@ -474,5 +415,5 @@ field_survey_plan_copy(
 	}
 	s->entry = NULL;
 	page_free(&l.page);
-	return e;
+	return s->error != ERR_OK ? s->error : e;
 }

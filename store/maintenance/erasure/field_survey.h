@@ -4,8 +4,6 @@
  * It takes two passes over the chosen events.  The first collects the values
  * that go, so that the second finds them wherever else those events have them.
  * A value is a string, a number, or the name of a member that is no identifier.
- * It is also found inside a longer one; if it is very short, only as a word.
- * Capitals of ASCII do not matter.
  */
 #ifndef STORE_MAINTENANCE_ERASURE_FIELD_SURVEY_H
 #define STORE_MAINTENANCE_ERASURE_FIELD_SURVEY_H
@@ -16,6 +14,7 @@
 
 #include "store/events/field_erasure.h"
 #include "store/maintenance/erasure/erase.h"
+#include "store/maintenance/erasure/value_set.h"
 
 /* The first few, as the route /admin/erase lists them. */
 struct survey_findings {
@@ -31,18 +30,19 @@ struct field_survey {
 	bool has_more;  /* too many values: each is sought only in its event */
 	bool is_futile; /* fields were sought in events, but none has any */
 
+	enum err error; /* of either pass: the findings may be incomplete */
+
 	/* Private. */
 	const struct erase *request;
 	struct field_erasure erasure;
-	const struct entry *entry;
-	json_t *values, *own; /* sets: of all events, and of the one in hand */
-	json_t *kept;         /* hashes of the values and names that stay */
+	const struct entry *entry;    /* in hand; NULL while a copy is judged */
+	struct value_set values, own; /* of all events; of the one in hand */
+	json_t *kept; /* hashes of the values and names that stay */
 	size_t strangers, strange_names; /* what a copy has that is not kept */
 	bool has_lost_before; /* so not all erased values are known */
-	struct buf path, text, folded;
+	struct buf path, text;
 	uint64_t found, missing; /* fields, in the first pass */
 	size_t shown_bytes;
-	enum err error;
 };
 
 /*
@@ -63,7 +63,7 @@ void field_survey_add(struct field_survey *, const struct entry *);
  * values are ones that the events keep.  Else nobody knows what the projection
  * has made of them, and all must go.  A repeat decides alike, but no longer
  * knows the values, so it lists the copy as unchecked.  ERR_NO_EVENT: it has
- * nothing to lose.  Else as transaction_read().
+ * nothing to lose.  Else the survey's error, or as transaction_read().
  */
 enum err field_survey_plan_copy(
     struct field_survey *, struct store *, struct erasure_item *);

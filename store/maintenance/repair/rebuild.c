@@ -11,6 +11,7 @@
 #include "store/bdb/recovery/flush_mark.h"
 #include "store/bdb/salvage/row_copy.h"
 #include "store/bdb/segments/event_log.h"
+#include "store/bdb/tables/events.h"
 #include "store/bdb/tables/segments.h"
 #include "store/events/page.h"
 #include "store/index/indexing.h"
@@ -438,12 +439,31 @@ run_steps(struct rebuild *rb)
 	rb->repair->streams = totals.streams - rb->nameless;
 	if ((e = readers_restore_indexes(rb)) != ERR_OK ||
 	    (e = rebuild_write(rb, jump_ahead, &totals)) != ERR_OK ||
-	    (e = protection_repeat_erasures(rb)) != ERR_OK ||
+	    (e = erasures_repeat_all(rb)) != ERR_OK ||
 	    (e = protection_close_streams(rb)) != ERR_OK ||
 	    (e = readers_restore_groups(rb)) != ERR_OK ||
 	    (e = stray_segments_discard(rb->env, PERMIT_STAGED)) != ERR_OK)
 		return e;
 	return shorten_log(rb->env, 0);
+}
+
+enum err
+rebuild_read_from(struct rebuild *rb, const struct stream_record *r,
+    int64_t number, struct event *ev)
+{
+	struct events_gap gap;
+	enum err e;
+
+	ev->number = number < r->first ? r->first : number;
+	if (ev->number > r->last)
+		return ERR_NO_EVENT;
+	if ((e = tbl_events_get(rb->rows.tx, rb->page, r->id, ev)) !=
+		ERR_NO_EVENT ||
+	    (e = tbl_events_find_gap(rb->rows.tx, r->id, ev->number, &gap)) !=
+		ERR_OK)
+		return e;
+	ev->number = gap.to + 1;
+	return tbl_events_get(rb->rows.tx, rb->page, r->id, ev);
 }
 
 enum err

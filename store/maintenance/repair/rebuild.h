@@ -90,6 +90,13 @@ enum err rebuild_load(struct rebuild *, uint64_t id, struct named_target *);
 /* The same for each stream; arg is a struct target, for the step to save. */
 enum err rebuild_each_stream(struct rebuild *, rebuild_step_f *);
 
+/*
+ * Read a stream's next event from a number on, and leave the number as it is.
+ * ERR_NO_EVENT: there is none.
+ */
+enum err rebuild_read_from(struct rebuild *, const struct stream_record *,
+    int64_t number, struct event *);
+
 /* Whether no source had a position. */
 bool rebuild_is_in_hole(const struct rebuild *, uint64_t position);
 
@@ -108,8 +115,10 @@ enum err losses_mark(struct rebuild *);
 enum err readers_restore_indexes(struct rebuild *);
 enum err readers_restore_groups(struct rebuild *);
 
-/* protection.c: repeat erasures, and close what has lost its access list. */
-enum err protection_repeat_erasures(struct rebuild *);
+/* erasures.c: erase again what has come back, or report that it may have. */
+enum err erasures_repeat_all(struct rebuild *);
+
+/* protection.c: close what has lost its access list. */
 enum err protection_close_streams(struct rebuild *);
 
 #endif
