@@ -232,7 +232,8 @@ field_list_merge(struct buf *list, struct slice later)
 
 struct difference {
 	struct buf *list;
-	bool in_metadata, with_values, with_wildcards;
+	enum field_values values;
+	bool in_metadata, with_wildcards;
 };
 
 /* A json_pointer_differs_f.  With wildcards, each element gives the same. */
@@ -243,13 +244,15 @@ add_difference(void *arg, struct slice pointer, struct json_value to)
 	struct buf *list = d->list;
 	size_t at;
 
+	if (d->values == FIELD_VALUES_LEFT && to.kind != JSON_KIND_NULL)
+		return;
 	buf_add_char(list, list->n == 0 ? '[' : ',');
 	at = list->n;
 	buf_add_str(list, "{\"field\":");
 	json_quote(list, pointer);
 	if (d->in_metadata)
 		buf_add_str(list, ",\"in\":\"metadata\"");
-	if (d->with_values && to.kind != JSON_KIND_NULL &&
+	if (d->values == FIELD_VALUES_TAKEN && to.kind != JSON_KIND_NULL &&
 	    to.text.n <= MAX_VALUE) {
 		buf_add_str(list, ",\"value\":");
 		buf_add_slice(list, to.text);
@@ -288,10 +291,10 @@ compare_events(
 /* Wildcards keep the list of a long array short, but may take too much. */
 enum err
 field_list_between(struct buf *list, const struct event *from,
-    const struct event *to, bool with_values)
+    const struct event *to, enum field_values values)
 {
 	struct difference d = {
-	    .list = list, .with_values = with_values, .with_wildcards = true};
+	    .list = list, .values = values, .with_wildcards = true};
 	struct field_erasure x = {0};
 	struct event result = *from;
 	const bool fits =

@@ -49,13 +49,20 @@ void field_list_print_pointers(struct buf *, struct slice fields);
 /* Have the list in a buf, which may be empty, go on with another. */
 void field_list_merge(struct buf *list, struct slice later);
 
+/* What to do where the other version has something else than null. */
+enum field_values {
+	FIELD_VALUES_TAKEN,
+	FIELD_VALUES_NULLED,
+	FIELD_VALUES_LEFT
+};
+
 /*
  * Replace the contents of a buf by the list that makes one version of an event
- * into another, which has lost fields; by nothing if they are the same. Without
- * values, it puts null wherever they differ.  ERR_TOO_LARGE, ERR_NO_MEMORY.
+ * into another, which has lost fields; by nothing if they are the same.
+ * ERR_TOO_LARGE, ERR_NO_MEMORY.
  */
 enum err field_list_between(struct buf *, const struct event *from,
-    const struct event *to, bool with_values);
+    const struct event *to, enum field_values);
 
 struct erased_field {
 	struct slice pointer; /* in raw */

@@ -151,6 +151,16 @@ explains(struct slice fields, struct event stored, const struct event *copy)
 	return does;
 }
 
+/* Copies have the same time.  Applications may derive ids, and send twice. */
+static enum field_values
+choose_values(const struct event *stored, const struct event *copy)
+{
+	if (stored->created != copy->created)
+		return FIELD_VALUES_LEFT;
+	return (stored->flags & EVENT_FIELDS_ERASED) != 0 ? FIELD_VALUES_NULLED
+							  : FIELD_VALUES_TAKEN;
+}
+
 /* What this store has erased by itself is taken out of the copy first. */
 enum err
 erasure_find_fields(struct txn *tx, const struct event *stored,
@@ -172,7 +182,8 @@ erasure_find_fields(struct txn *tx, const struct event *stored,
 		buf_add_slice(list, field_list_for(other.fields, stored->type));
 		e = buf_error(list);
 	} else if (e == ERR_OK) {
-		e = field_list_between(list, stored, &copy, !is_marked);
+		e = field_list_between(
+		    list, stored, &copy, choose_values(stored, &copy));
 	}
 	field_erasure_fini(&x);
 	buf_fini(&own);

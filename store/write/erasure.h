@@ -80,7 +80,8 @@ struct other_copy {
  * Fill a buf with the list of fields that another store's copy of a stored
  * event has lost, and this one has not; empty: none.  If the recorded fields do
  * not explain the copy, the two are compared.  If both have lost some, either's
- * values may be the erased ones, so the list then has null for them.  The
+ * values may be the erased ones, so the list then has null for them.  If their
+ * times differ, each store got its own, so only the copy's nulls count.  The
  * errors of the tables and of field_list_between().
  */
 enum err erasure_find_fields(struct txn *, const struct event *stored,

@@ -99,3 +99,19 @@ def test_a_move_follows_an_erasure_of_fields(target, tmp_path, scheme):
             assert lines(target, "order-1") == lines(source, "order-1")
         erase(source, stream="order-1", fields=[{"field": "/a", "value": "another"}])
         assert ", 0 differ" in migrate(target, old, "--verify")
+
+
+@pytest.mark.parametrize("way", ["import", "migrate"])
+def test_an_event_that_only_shares_its_id_keeps_its_other_fields(target, tmp_path, way):
+    with started(Node(tmp_path / "source", password_cost=1)) as source:
+        old, same = types.SimpleNamespace(url=source.base), new_id()
+        for node, total in (source, 1), (target, 500):
+            write(node, "order-1", [event({"to": "Lund", "total": total}, event_id=same)])
+        migrate(target, old)
+        erase(source, stream="order-1", fields=["/to"])
+        if way == "migrate":
+            migrate(target, old)
+        else:
+            (tmp_path / "all").write_text(run(source, "export", "--stream", "order-1"))
+            run(target, "import", tmp_path / "all")
+    assert lines(target, "order-1")[0]["data"] == {"to": None, "total": 500}

@@ -356,7 +356,9 @@ merge_unrecorded(
 	    (e = field_erasure_apply(&trial, buf_slice(list), &copy)) ==
 		ERR_OK &&
 	    (e = field_list_between(&rest, &copy, &o.event,
-		 !event_has_erased_fields(x->source, saved))) == ERR_OK)
+		 event_has_erased_fields(x->source, saved)
+		     ? FIELD_VALUES_NULLED
+		     : FIELD_VALUES_TAKEN)) == ERR_OK)
 		field_list_merge(list, buf_slice(&rest));
 	buf_fini_part(&rest, list);
 	field_erasure_fini(&trial);
