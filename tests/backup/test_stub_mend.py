@@ -73,12 +73,12 @@ def test_only_what_the_clone_has_removed_is_missing(site: Site) -> None:
     succeeded(ctl(node, "verify"))
 
 
-@pytest.mark.parametrize("has_url", [False, True])
-def test_what_the_original_has_erased_does_not_come_back(site: Site, has_url: bool) -> None:
+@pytest.mark.parametrize("has_url, more", [(False, {}), (True, {}), (False, {"fields": ["/v"]})])
+def test_what_the_original_has_erased_does_not_come_back(site: Site, has_url: bool, more: dict) -> None:
     node = write_history(site)
     copy_aside(site, node)
     node.start()
-    erase(node, stream="person", number=0)
+    erase(node, stream="person", number=0, **more)
     succeeded(ctl(node, "purge"))
     wait_until(lambda: segments(node)[0].stat().st_size < 100_000, SECONDS, "it is offloaded again")
     node.stop()

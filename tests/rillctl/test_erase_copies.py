@@ -191,3 +191,15 @@ def test_the_search_finds_the_name_of_a_stream_without_events(projecting: Node, 
 def test_a_search_that_cannot_look_everywhere_is_refused(projecting: Node) -> None:
     assert_refused(anonymously(projecting, "find", "--everywhere", "ann"), 77, "$admins")
     assert_refused(admin(projecting, "find", "--everywhere", "ann", "--type", "a"), 64, "narrows")
+
+
+def test_reasons_go_with_erased_fields_too(projecting: Node, name: str) -> None:
+    """The second message was delivered before the erasure, and is parked after it."""
+    node, secret = projecting, new_name()
+    write(node, name, [event({"to": secret}) for _ in range(2)])
+    group = make_group(node, name)
+    park(node, take(node, group), secret)
+    delivered = take(node, group)
+    assert len(erase(node, stream=name, fields=["/to"])["parked"]) == 1
+    park(node, delivered, secret)
+    assert places(node, secret) == set()

@@ -830,17 +830,26 @@ scavenged_events_count_as_different(void **state)
 }
 
 static void
-a_late_retry_does_not_bring_erased_data_back(void **state)
+retry_after_erasure(struct fixture *f, unsigned int flags)
 {
-	struct fixture *f = *state;
-
 	fixture_put(f, "s",
-	    &(struct event){.id = fixture_id('a'),
-		.type = slice_str("t"),
-		.flags = EVENT_ERASED});
+	    &(struct event){
+		.id = fixture_id('a'), .type = slice_str("t"), .flags = flags});
 	grow_old(f);
 	soft_delete(f, "s");
 	assert_int_equal(send_events(f, EXPECT_ANY, "a1"), -1);
+}
+
+static void
+a_late_retry_does_not_bring_erased_data_back(void **state)
+{
+	retry_after_erasure(*state, EVENT_ERASED);
+}
+
+static void
+a_late_retry_does_not_bring_erased_fields_back(void **state)
+{
+	retry_after_erasure(*state, EVENT_FIELDS_ERASED);
 }
 
 static void
@@ -975,6 +984,7 @@ main(void)
 	    FIXTURE_TEST(events_that_were_scavenged_young_grow_stale),
 	    FIXTURE_TEST(scavenged_events_count_as_different),
 	    FIXTURE_TEST(a_late_retry_does_not_bring_erased_data_back),
+	    FIXTURE_TEST(a_late_retry_does_not_bring_erased_fields_back),
 	    FIXTURE_TEST(erased_data_does_not_come_back_after_a_scavenge),
 	    FIXTURE_TEST(an_erasure_by_tag_may_have_been_in_any_stream),
 	    FIXTURE_TEST(a_rewrite_takes_over_recent_ids_too),
