@@ -19,7 +19,7 @@ BUILT_SOURCES =
 CLEANFILES =
 DISTCLEANFILES =
 EXTRA_DIST = LICENSE autogen.sh .ci .github .clang-format .editorconfig .dockerignore \
-	CHANGES.md Containerfile HACKING.md docs store/bdb/tables/README.md
+	CHANGES.md Containerfile HACKING.md SECURITY.md docs store/bdb/tables/README.md
 
 # lib: what knows nothing of events.
 

@@ -8,7 +8,7 @@ import pytest
 import source
 
 README = source.TOP / "README.md"
-PAGES = [README, source.TOP / "HACKING.md", source.TOP / "CHANGES.md",
+PAGES = [README, source.TOP / "HACKING.md", source.TOP / "CHANGES.md", source.TOP / "SECURITY.md",
          *(source.TOP / path for path in source.files(".md", folders=("clients", "docs"))
            if "node_modules" not in path.parts)]
 
