@@ -26,6 +26,23 @@ def test_the_readme_has_the_figures_of_the_benchmarks() -> None:
     assert claimed and claimed <= measured
 
 
+def test_each_guarantee_names_tests_that_exist() -> None:
+    promises = re.findall(r"^- .*(?:\n  .*)*", source.text("docs/guarantees.md"), re.M)
+    assert promises
+    for promise in promises:
+        tests = re.findall(r"`(tests/[^`:]+)(?:::(\w+))?`", promise)
+        assert tests, promise
+        for path, function in tests:
+            assert (f"def {function}(" if function else "def test_") in source.text(path), (path, function)
+
+
+def test_each_release_begins_with_five_highlights() -> None:
+    releases = source.text("CHANGES.md").split("\n## ")[1:]
+    assert releases
+    for release in releases:
+        assert re.match(r".*\n\n### Highlights\n\n(?:- .*\n){5}\n### ", release), release.splitlines()[0]
+
+
 def test_the_web_ui_has_a_sentence_for_each_action_of_the_audit_log() -> None:
     cells = re.findall(r"^\| ([^|]*)\|", source.text("docs/audit.md"), re.M)
     listed = {action for cell in cells for action in re.findall(r"`([A-Z]\w+)`", cell)}
