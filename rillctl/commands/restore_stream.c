@@ -28,6 +28,10 @@
 #include "rillctl/commands/scratch.h"
 #include "rillctl/options/args.h"
 #include "store/access/policies.h"
+#include "store/connectors/connector.h"
+#include "store/connectors/filter.h"
+#include "store/connectors/settings.h"
+#include "store/connectors/sql_mapping.h"
 #include "store/events/name.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/one_stream/saved_stream.h"
@@ -175,10 +179,36 @@ show_copied(void *arg, uint64_t events)
 	ctl_progress_show(&c->progress, events, c->saved.facts.events, events);
 }
 
-static void
-print_notices(const struct command *c)
+/* A connector_each_f. */
+static enum err
+print_if_told_of_deletion(void *stream, struct connector *connector)
 {
-	const struct stream_restore *r = &c->request;
+	json_t *settings = json_object_get(connector->definition, "active");
+	char why[CONNECTOR_WHY_SIZE];
+	struct connector_filter filter;
+	json_t *mapping;
+
+	if (!connector_exists(connector) ||
+	    connector_type_of(settings) != CONNECTOR_SQL ||
+	    !connector_filter_init(&filter, settings, why))
+		return ERR_OK;
+	mapping = sql_mapping_read(settings, why);
+	if (json_object_get(
+		json_object_get(mapping, "types"), SQL_ON_DELETED) != NULL &&
+	    connector_filter_accepts_stream(&filter, *(struct slice *)stream))
+		ctl_text_fail(0,
+		    "the read model of %s may have followed the deletion; "
+		    "run `rillctl connectors rebuild %s`",
+		    connector->id, connector->id);
+	json_decref(mapping);
+	connector_filter_fini(&filter);
+	return ERR_OK;
+}
+
+static void
+print_notices(struct command *c)
+{
+	struct stream_restore *r = &c->request;
 	const struct saved_facts *f = &c->saved.facts;
 
 	if (r->shown < f->events)
@@ -202,6 +232,11 @@ print_notices(const struct command *c)
 		    "subscribers and connectors get the copies as new "
 		    "events, and links to the originals do not lead "
 		    "to them");
+	if (r->sets_metadata && !r->are_copies &&
+	    connector_list(r->store, CONNECTOR_DEFINITIONS,
+		print_if_told_of_deletion, &r->target) != ERR_OK)
+		ctl_text_fail(0, "the connectors cannot be read; rebuild any "
+				 "read model that has followed the deletion");
 	if (r->loses_tags)
 		ctl_text_fail(0,
 		    "the tag rules of its old category do not cover %s, so "

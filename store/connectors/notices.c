@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "lib/json/object.h"
 #include "lib/json/json.h"
@@ -95,6 +96,25 @@ check_is_new(struct txn *tx, struct slice name, int64_t number)
 	return was_deleted ? ERR_NO_EVENT : ERR_OK;
 }
 
+/* ERR_NO_EVENT: the stream again shows an event from before this position. */
+static enum err
+check_still_holds(struct txn *tx, struct slice name, uint64_t deleted_at)
+{
+	struct stream_record r;
+	uint64_t position;
+	int64_t first;
+	enum err e = tbl_streams_get(tx, name, &r);
+
+	if (e != ERR_OK)
+		return e == ERR_NO_STREAM ? ERR_OK : e;
+	first = MAX(r.first, r.settings.truncate_before);
+	if (r.is_deleted || first > r.last)
+		return ERR_OK;
+	if ((e = tbl_events_locate(tx, r.id, &first, &position)) != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	return position < deleted_at ? ERR_NO_EVENT : ERR_OK;
+}
+
 static enum err
 add_deletion(struct txn *tx, struct notices *n, const struct block_record *r)
 {
@@ -113,6 +133,7 @@ add_deletion(struct txn *tx, struct notices *n, const struct block_record *r)
 	name = slice(memcpy(raw, name.p, name.n), name.n);
 	if ((e = check_stream(tx, n, name)) == ERR_OK &&
 	    (e = check_is_new(tx, name, number)) == ERR_OK &&
+	    (e = check_still_holds(tx, name, ev.position)) == ERR_OK &&
 	    (e = add_entry(n, &ev, &entry)) == ERR_OK)
 		e = page_copy(n->page, name, &entry->target_stream);
 	return e == ERR_NO_EVENT ? ERR_OK : e;

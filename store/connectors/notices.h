@@ -4,7 +4,8 @@
  * A notice stands at the position of a record in $all: a tombstone, the
  * metadata of a soft deletion, or a list of store/write/erasure_list.h.  The
  * connector needs no right to that record.  It is told about the streams whose
- * events it can get, or could before it lost a right.
+ * events it can get, or could before it lost a right.  A soft deletion that has
+ * been undone gives no notice, so a rebuilt read model has that stream again.
  */
 #ifndef STORE_CONNECTORS_NOTICES_H
 #define STORE_CONNECTORS_NOTICES_H

@@ -3,15 +3,17 @@
 import base64
 import datetime
 import json
+import re
 import shutil
 import subprocess
 
 import pytest
 
 import stream_policies
+from connectors import FILTER, Connector
 from erasing import erase
 from events import ADMIN, JSON, event, new_id, path, post
-from node import Node, wait_until
+from node import Node, free_port, wait_until
 from rillctl_client import rillctl
 from shipping import SECONDS, Site, await_master, await_shipped, ctl, read, succeeded, values, write
 
@@ -81,6 +83,17 @@ def test_hidden_events_come_back_as_they_were(site: Site, mistake: str) -> None:
     MISTAKES[mistake](node)
     assert restore(node, moment)["written"] == 0
     assert read(node, ORDER) == before
+
+
+def test_it_names_the_read_models_that_have_followed_the_deletion(site: Site) -> None:
+    node = site.shipper(connector=True)
+    for name, section, prefix in ("follows", "$deleted", "order-"), ("ignores", "tested", "order-"), ("other", "$deleted", "cart-"):
+        Connector(node, name).create({"instanceTypeName": "sql-sink", "connectionString": f"postgresql://127.0.0.1:{free_port()}/shop",
+                                      "sql": f"-- on: {section}\nSELECT 1", FILTER + "expression": prefix}).do("POST", "/start")
+    moment = write(node, ORDER, 1)
+    await_shipped(node)
+    delete(node, ORDER)
+    assert re.findall("`(.*)`", attempt(node, moment).stderr) == ["rillctl connectors rebuild follows"]
 
 
 @pytest.mark.parametrize("mistake", MISTAKES)

@@ -57,6 +57,18 @@ def test_deletions_come_in_order_and_only_if_asked_for(connector: Connector, rec
     assert not any("notice" in line or "deletes" in line for line in feed(connector, "erased"))
 
 
+def test_a_deletion_that_is_undone_gives_no_notice(connector: Connector, receiver: Receiver) -> None:
+    node, stream = connector.node, f"{connector.id}-a"
+    connector.create(receiver.settings)
+    for _ in range(2):
+        fill(node, stream, 1)
+        delete(node, stream)
+    assert [line.get("notice") for line in feed(connector)] == [None, "deleted", None, "deleted"]
+    for _ in range(2):  # the first only creates the stream again
+        set_metadata(node, stream, {"$tb": 1})
+    assert [line.get("notice") for line in feed(connector)] == [None, "deleted", None]
+
+
 def test_a_filter_by_type_gets_the_erasures_of_its_types(connector: Connector, receiver: Receiver) -> None:
     stream = f"{connector.id}-a"
     connector.create({**receiver.settings, FILTER + "scope": "record"})
