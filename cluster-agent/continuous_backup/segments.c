@@ -18,6 +18,7 @@
 #include "lib/files/files.h"
 #include "lib/logging/log.h"
 #include "store/bdb/disk_space.h"
+#include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/segment_stub.h"
 #include "store/bdb/tables/segments.h"
 #include "store/maintenance/checkpoint_keeper.h"
@@ -96,6 +97,8 @@ uploader_upload(struct uploader *u)
 	blob_init(&job.transfer.blob, u->catalog.epoch);
 	if ((e = segment_transfer_upload(&job.transfer)) == ERR_OK)
 		e = uploader_edit(u, add_segment, &job);
+	else if (e == ERR_CORRUPT) /* for the segment checker to mend */
+		block_reader_put_failure(u->env, job.transfer.segment->first);
 	u->has_worked |= e == ERR_OK;
 	u->has_garbage |= e != ERR_OK && job.transfer.blob.chunks > 1;
 	return e;

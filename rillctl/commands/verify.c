@@ -74,11 +74,16 @@ check_log_end(const char *dir, struct verify *v)
 }
 
 static void
-advise_on_damage(const struct conf *conf)
+advise_on_damage(const struct conf *conf, const struct verify *v)
 {
 	char *dir = shell_word(conf->data);
 
 	fflush(stdout);
+	if (v->has_told_agent &&
+	    (conf->cluster != NULL || conf->backup_url != NULL))
+		ctl_text_fail(0,
+		    "the node now tries to replace the damaged segment, so "
+		    "verify again in a minute before you do more");
 	if (conf->cluster == NULL)
 		ctl_text_fail(
 		    0, "to recover, stop the node and run `rillctl repair`");
@@ -221,7 +226,7 @@ ctl_verify(const struct ctl_args *args)
 		    alone ? " and the pages of all tables" : "",
 		    json_pack("{s:b}", "hasCheckedPages", alone));
 	if (v.faults > 0)
-		advise_on_damage(conf);
+		advise_on_damage(conf, &v);
 	json_decref(found.messages);
 	return status;
 }

@@ -41,9 +41,10 @@ struct verify {
 	verify_progress_f *on_progress; /* or NULL */
 	void *arg;
 	bool is_alone; /* nobody else uses the store, so rows can be counted */
-	bool is_recovered; /* set by verify_closed() */
-	bool is_complete;  /* no damage has ended the check early */
-	uint64_t events;   /* events looked at */
+	bool is_recovered;   /* set by verify_closed() */
+	bool is_complete;    /* no damage has ended the check early */
+	bool has_told_agent; /* of a damaged segment, which it may mend */
+	uint64_t events;     /* events looked at */
 	uint64_t streams;
 	uint64_t faults;
 	uint64_t rows, all; /* the progress, scaled to the store's events */

@@ -13,6 +13,7 @@
 #include "store/bdb/tables/segments.h"
 #include "store/events/block.h"
 #include "store/maintenance/verify_rows.h"
+#include "store/process/store.h"
 
 struct verify_segments {
 	struct verify *v;
@@ -70,6 +71,19 @@ show_progress(void *arg, uint64_t bytes)
 	return true;
 }
 
+/* Have the agent's segment checker look at it, and mend it. */
+static void
+tell_agent(struct verify *v, uint64_t position)
+{
+	struct env *env;
+
+	if (v->store == NULL || store_enter(v->store, 0, &env) != ERR_OK)
+		return;
+	block_reader_put_failure(env, position);
+	store_exit(v->store, ERR_OK);
+	v->has_told_agent = true;
+}
+
 /* The file of a segment that is replaced meanwhile only seems damaged. */
 static enum err
 check_segment(struct verify_segments *c, bool skips_hash)
@@ -91,6 +105,7 @@ check_segment(struct verify_segments *c, bool skips_hash)
 		for (at = 0; !buf_failed(&c->sentences) && at < c->sentences.n;
 		     at += strlen(c->sentences.p + at) + 1)
 			verify_fault(c->v, "%s", c->sentences.p + at);
+		tell_agent(c->v, checked.first);
 		e = buf_error(&c->sentences);
 	}
 	c->position = checked.end;

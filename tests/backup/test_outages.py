@@ -3,6 +3,8 @@
 import glob
 import shutil
 
+import pytest
+
 from erasing import erase
 from events import ADMIN, path
 from node import wait_until
@@ -132,6 +134,19 @@ def test_an_empty_node_waits_until_it_can_read_its_backup(site: Site) -> None:
     site.bucket.set_reachable(True)
     node.start()
     assert values(node, "cart-1") == [1]
+
+
+@pytest.mark.parametrize("command", ["verify", "backup"])
+def test_a_segment_that_a_command_finds_damaged_is_replaced(site: Site, command: str) -> None:
+    node = site.shipper()
+    fill(node, "old", 100)
+    wait_until(lambda: segments(node) and segments(node)[0].name in str(site.catalog()["segments"]), SECONDS, "a segment is uploaded")
+    with open(segments(node)[0], "r+b") as file:
+        file.seek(9000)
+        file.write(bytes(100))
+    assert ctl(node, command, *[site.top / "folder"] * (command == "backup")).returncode == 65
+    await_log(node, "replaced the damaged")
+    succeeded(ctl(node, "verify"))
 
 
 def test_a_damaged_segment_is_replaced_from_the_backup(site: Site) -> None:

@@ -16,6 +16,7 @@
 #include "lib/background_task.h"
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
+#include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/check_ahead.h"
 #include "store/bdb/segments/segment_stub.h"
 #include "store/maintenance/backup/backup.h"
@@ -357,7 +358,13 @@ static enum err
 pass_damage(const struct segment_copy *c, struct segment_transfer *t)
 {
 	json_t *sentence = json_string(t->damage);
+	struct env *env;
 
+	/* The agent's segment checker may be able to mend it. */
+	if (t->b->enter(t->b->arg, &env) == ERR_OK) {
+		block_reader_put_failure(env, t->segment.first);
+		t->b->leave(t->b->arg, ERR_OK);
+	}
 	if (c->next->damaged == NULL)
 		c->next->damaged = json_object();
 	json_object_set_new(c->next->damaged, t->name,
