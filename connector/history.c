@@ -105,7 +105,7 @@ history_check(struct run *r)
 	return contains ||
 	       connector_refuse(r->why,
 		   "Its checkpoint, at position %lld, is not from this store's "
-		   "history, as happens after a restore or an import. Reset "
-		   "the connector, or start it from a position.",
-		   (long long)r->checkpoint.position);
+		   "history, as happens after a restore or an import. Start "
+		   "it from a position, or run: rillctl connectors reset %s",
+		   (long long)r->checkpoint.position, r->id);
 }

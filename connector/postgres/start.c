@@ -187,9 +187,9 @@ begin_run(struct model *m, const struct checkpoint_row *row)
 		return connector_refuse(r->why,
 		    "The database is as it was before the connector was "
 		    "started from position %lld, so it may lack earlier "
-		    "events. Rebuild or reset the connector, or start it from "
-		    "a position.",
-		    (long long)from);
+		    "events. Rebuild it, start it from a position, or run: "
+		    "rillctl connectors reset %s",
+		    (long long)from, r->id);
 	}
 	r->delivered = is_seek ? r->delivered : 0;
 	if (row->run < 0 || (!is_first && !is_seek))
@@ -212,8 +212,9 @@ refuse_later_run(struct model *m)
 		checkpoints_disown(&m->checkpoints);
 	return connector_refuse(r->why,
 	    "A later run of \"%s\" has taken over its row in rill_checkpoints, "
-	    "as happens when this store is restored. A reset takes it back.",
-	    r->id);
+	    "as happens when this store is restored. To take it back, run: "
+	    "rillctl connectors reset %s",
+	    r->id, r->id);
 }
 
 /*

@@ -42,6 +42,12 @@
 	"again, or run `rillctl indexes rights NAME ROLES`, which leaves out " \
 	"what those cannot read."
 
+/* A restart alone would stop at the same cause. */
+#define STOPPED_ADVICE                                                         \
+	"It has stopped, so do what the cause says. If that names no remedy, " \
+	"correct the destination or the settings, and run `rillctl "           \
+	"connectors restart NAME`."
+
 struct store_check {
 	struct problems *list;
 	const struct conf *conf;
@@ -407,6 +413,8 @@ check_connector(void *arg, struct connector *connector)
 			    "Correct its destination or its settings, and run "
 			    "`rillctl connectors restart NAME`. To leave the "
 			    "event out, run `rillctl connectors skip NAME`.";
+		else if (connector_state_of(connector) == CONNECTOR_STOPPED)
+			p.advice = STOPPED_ADVICE;
 	}
 	problems_add(c->list, &p);
 	return ERR_OK;

@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from connectors import SECONDS, Connector
+from connectors import SECONDS, Connector, ask
 from destinations import Postgres
 from events import await_accounts, started
 from kills import cluster, master_of
@@ -243,6 +243,14 @@ def test_sql_does_not_trust_the_positions_of_another_history(model: Model) -> No
     filled(model).rows("UPDATE rill_checkpoints SET position = 99999999, reached = 99999999")
     model.await_stop("not from this store's history")
     assert "has not reached" in model.refusal(f"SELECT rill_wait('{model.connector.id}', {model.append('{}')}, '10 ms')")
+
+
+def test_the_advice_for_another_history_leads_to_a_reset(model: Model) -> None:
+    filled(model).rows("UPDATE rill_checkpoints SET position = 99999999, reached = 99999999")
+    model.await_stop("not from this store's history")
+    [problem] = [each for each in ask(model.connector.node, "GET", "/problems").json()["problems"] if each.get("name") == model.connector.id]
+    assert "do what the cause says" in problem["advice"]
+    assert problem["cause"].endswith(f"run: rillctl connectors reset {model.connector.id}")
 
 
 def test_a_test_shows_what_recent_events_do_and_leaves_the_model_alone(model: Model) -> None:
