@@ -400,6 +400,23 @@ continuous_backup_obstacle(struct continuous_backup *b, int64_t since)
 	return why;
 }
 
+bool
+continuous_backup_replica_obstacle(
+    struct continuous_backup *b, char *why, size_t size)
+{
+	const struct backup_failure *f = &b->failures[BACKUP_PURGE_NODE];
+	bool has_one;
+
+	mutex_lock(&b->mutex);
+	if ((has_one = !b->status.is_shipper && is_obstacle(f)))
+		snprintf(why, size, "%s",
+		    strlen(f->why) < size
+			? f->why
+			: "its backup is failing; run `rillctl status` there");
+	mutex_unlock(&b->mutex);
+	return has_one;
+}
+
 json_t *
 continuous_backup_purge_wait(struct continuous_backup *b)
 {

@@ -12,6 +12,7 @@
 
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/err.h"
@@ -87,6 +88,13 @@ void continuous_backup_note_purged(struct continuous_backup *, int64_t request);
  */
 struct json_t *continuous_backup_obstacle(
     struct continuous_backup *, int64_t since);
+
+/*
+ * The same for a replica's own part of a purge, of which the master knows
+ * nothing.  False: there is none, and why is left alone.
+ */
+bool continuous_backup_replica_obstacle(
+    struct continuous_backup *, char *why, size_t size);
 
 /*
  * What its purge waits for, if that comes by itself within about a minute.  A

@@ -62,7 +62,8 @@ struct purger {
 	enum purge_step step;
 	int64_t begun_ms;
 	struct job_progress *progress;
-	bool has_scratch; /* a scratch store is the obstacle */
+	bool has_scratch;       /* a scratch store is the obstacle */
+	bool has_stuck_journal; /* the backup's part is */
 
 	/* The master's. */
 	struct purge_skips skips; /* of its last scavenge */
@@ -591,6 +592,24 @@ sweep_scratch(struct purger *p, int64_t request, int64_t wait_ms)
 	return !stays;
 }
 
+/* Whether the backup has done this node's part.  If it cannot, that is the
+ * obstacle. */
+static bool
+check_journal(struct purger *p)
+{
+	struct continuous_backup *b = p->renewal.backup;
+	const bool is_done = continuous_backup_purge(b, p->request);
+	struct purge_obstacle obstacle = {0};
+
+	if (!is_done && continuous_backup_replica_obstacle(
+			    b, obstacle.why, sizeof(obstacle.why)))
+		obstacle.request = p->request;
+	if (obstacle.request != 0 || p->has_stuck_journal)
+		set_obstacle(p, &obstacle);
+	p->has_stuck_journal = obstacle.request != 0;
+	return is_done;
+}
+
 /* Until the backup is purged too, a new scratch store gets the old data. */
 static void
 watch_scratch(struct purger *p)
@@ -659,8 +678,7 @@ purger_run(struct purger *p, purger_proceed_f *proceed, void *arg)
 			set_obstacle(p, &(struct purge_obstacle){0});
 	}
 	job_progress_end(&p->progress);
-	if (e != ERR_OK ||
-	    !continuous_backup_purge(p->renewal.backup, p->request) ||
+	if (e != ERR_OK || !check_journal(p) ||
 	    !sweep_scratch(p, p->request, p->has_scratch ? 0 : SCRATCH_WAIT_MS))
 		return e;
 	remove_set_aside(p);

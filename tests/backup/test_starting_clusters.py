@@ -1,12 +1,13 @@
 """Founding, rebuilding and restoring a cluster take the most advanced of its members and its backup."""
 
+import re
 import shutil
 
 import pytest
 
 from node import Node, wait_until
-from shipping import (SECONDS, Site, await_line, await_log, await_master, await_serving, await_shipped, crash, ctl,
-                      lose_disk, patient_forks, serves, succeeded, values, write)
+from shipping import (SECONDS, Site, await_line, await_log, await_master, await_serving, await_shipped, crash, ctl, fill,
+                      lose_disk, metric, patient_forks, serves, succeeded, values, write)
 from starting import find_wait, has_set_aside, roll_back_disk, snapshot_disk
 
 
@@ -91,6 +92,25 @@ def test_a_cluster_that_is_rolled_back_catches_up(site: Site) -> None:
     assert not any(map(has_set_aside, nodes))
     ship(nodes, 3)
     assert values(site.restore(), "paid") == [1, 2, 3]
+
+
+def test_a_purge_names_the_hold_that_a_rolled_back_replica_waits_for(site: Site) -> None:
+    nodes = site.cluster(local_segments_mb=1)
+    replica = next(node for node in nodes if node is not await_master(nodes))
+    fill(await_master(nodes), "old", 2000)
+    wait_until(lambda: metric(replica, "offloaded_bytes"), SECONDS, "the replica has offloaded")
+    replica.stop()
+    snapshot_disk(replica)
+    replica.launch()
+    await_serving(replica)
+    succeeded(ctl(await_master(nodes), "purge"))  # by its end, the replica's hold is that of this run
+    roll_back_disk(replica)
+    replica.launch()
+    await_serving(replica)
+    done = ctl(await_master(nodes), "purge")
+    assert done.returncode == 75, done.stdout + done.stderr
+    succeeded(ctl(replica, *re.search("`rillctl (backup release-hold .*?)`", done.stdout + done.stderr)[1].split()))
+    wait_until(lambda: ctl(await_master(nodes), "purge").returncode == 0, SECONDS, "a purge completes")
 
 
 def test_members_with_events_that_the_backup_lacks_set_their_stores_aside(site: Site) -> None:
