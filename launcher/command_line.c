@@ -85,9 +85,9 @@ static const char help[] =
     "DATA=.\n";
 
 /* The .NET client's test fixtures look for the second line. */
-static const char version[] = "rill " PACKAGE_VERSION "\n"
-			      "KurrentDB version " CONF_KURRENTDB_VERSION
-			      " is what Rill is compatible with";
+static const char version[] =
+    "rill " PACKAGE_VERSION "\n"
+    "KurrentDB version " CONF_KURRENTDB_VERSION " compatible";
 
 static const char *const with_value[] = {"--listen", "--port", "--tcp",
     "--proxy", "--tcp-proxy", "--workers", "--config", "--set",

@@ -237,4 +237,4 @@ def test_it_tells_the_version_that_a_node_has(rill, node):
     said = subprocess.run([rill, "--version"], capture_output=True, text=True,
                           check=True).stdout
     assert said.splitlines() == [f"rill {node.request('GET', '/info').json()['rillVersion']}",
-                                 "KurrentDB version 26.1.0 is what Rill is compatible with"]
+                                 "KurrentDB version 26.1.0 compatible"]
