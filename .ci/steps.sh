@@ -217,6 +217,13 @@ step_backup() {
     check check-operations
 }
 
+step_year() {
+    tests/s3/install.sh
+    export_releases
+    cd "$work/plain" || return
+    check check-year
+}
+
 step_analysis() {
     local files=
     # The programs' C files that the last 20 commits have changed.

@@ -127,10 +127,10 @@ class S3Bucket(http.server.ThreadingHTTPServer):
     request_queue_size = 128
     relayed = ("ETag", "Content-Type", "Content-Range", "x-amz-server-side-encryption")
 
-    def __init__(self, weed: S3Server, *headers: str) -> None:
-        super().__init__(("127.0.0.1", free_port()), Relay)
+    def __init__(self, weed: S3Server, *headers: str, host: str = "127.0.0.1") -> None:
+        super().__init__((host, free_port()), Relay)
         self.weed, self.name = weed, f"b{uuid.uuid4().hex}"
-        self.url = f"s3://{self.name}/{self.PREFIX}?endpoint=http://127.0.0.1:{self.server_port}"
+        self.url = f"s3://{self.name}/{self.PREFIX}?endpoint=http://{host}:{self.server_port}"
         self.requests: list[str] = []
         self.outage, self.fault_rate = "", 0.0
         weed.call("PUT", self.name, b"", *headers)

@@ -100,16 +100,19 @@ class KeyHandler(http.server.BaseHTTPRequestHandler):
 class KeyServer(http.server.ThreadingHTTPServer):
     """Discovery and keys on loopback.  A test changes its attributes to make it misbehave."""
 
-    def __init__(self, *keys: Key, tls: ssl.SSLContext | None = None) -> None:
-        super().__init__(("127.0.0.1", 0), KeyHandler)
+    def __init__(self, *keys: Key, tls: ssl.SSLContext | None = None, host: str = "127.0.0.1") -> None:
+        super().__init__((host, 0), KeyHandler)
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
-        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
+        self.url = f"{'https' if tls else 'http'}://{host}:{self.server_port}"
         self.keys, self.status, self.requests, self.redirects = list(keys), 200, [], {}
         self.discovery = {"issuer": self.url, "jwks_uri": f"{self.url}/keys"}
         self.is_responsive = threading.Event()
         self.is_responsive.set()
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+
+    def handle_error(self, *_: object) -> None:
+        """Nodes are killed amid their requests."""
 
     def __exit__(self, *_: object) -> None:
         self.is_responsive.set()

@@ -1,0 +1,195 @@
+"""Steps in which a member's processes, network, disk or clock fail."""
+
+import contextlib
+import os
+import shutil
+import signal
+import time
+
+import checker
+from deployment import Member
+from history import Finding
+from netns import PRIVATE, PUBLIC, run as execute
+from node import program_of
+from run import Run
+from routines import choose_customer, erase, purge
+from wallclock import WallClock
+
+YEAR = 365 * 86400
+
+
+def choose_member(run: Run) -> Member:
+    """The master as often as a replica."""
+    master, replicas = run.await_cluster()
+    member = run.chance.choice([master, replicas[0]])
+    run.say(f"  {member.name}, {'the master' if member is master else 'a replica'}")
+    return member
+
+
+def kill_a_process(run: Run) -> None:
+    """rill starts some of them again.  For the others it exits, and a service manager would start it."""
+    for _ in range(3):
+        member = choose_member(run)
+        pids = {pid: program_of(pid) for pid in member.machine.pids()}
+        program = run.chance.choice(["rill", "rill-agent", "rill.fcgi", "rill-gateway", "rill-connector", "rill-projector", "lighttpd"])
+        run.say(f"  kill {program}")
+        process, member.process = member.process, None
+        with contextlib.suppress(ProcessLookupError, IndexError):
+            os.kill(run.chance.choice(sorted(pid for pid in pids if pids[pid] == program)), signal.SIGKILL)
+        run.until(run.workload.progress(8), attends=False)
+        run.until(lambda: [] if process.poll() is not None or run.admin.ask(member, "GET", "/health/live").status == 204
+                  else [f"{member.name} neither serves nor exits"], attends=False)
+        if process.poll() is None:
+            member.process = process
+        else:
+            member.crash()
+            member.start()
+
+
+def crash_a_machine(run: Run) -> None:
+    member = choose_member(run)
+    member.crash()
+    run.keep_writing(10)
+    run.notice("member_unreachable")
+    member.start()
+
+
+def crash_all_machines(run: Run) -> None:
+    for member in run.members:
+        member.machine.signal_all(signal.SIGSTOP)
+    for member in run.members:
+        member.crash()
+    for member in run.chance.sample(run.members, 3):
+        member.start()
+
+
+def crash_during_a_purge(run: Run) -> None:
+    erase(run, choose_customer(run))
+    member = choose_member(run)
+    with run.master.launch("rillctl", "purge") as command:
+        time.sleep(run.chance.uniform(0, 3))
+        member.crash()
+        command.kill()
+    run.keep_writing()
+    member.start()
+    run.settle()
+    purge(run)
+
+
+def pause_a_machine(run: Run) -> None:
+    member = choose_member(run)
+    member.machine.signal_all(signal.SIGSTOP)
+    run.until(run.workload.progress(10), attends=False)
+    member.machine.signal_all(signal.SIGCONT)
+
+
+def cut_a_machine_off(run: Run) -> None:
+    member = choose_member(run)
+    run.deployment.networks.cut_off([member.machine], *run.chance.choice([[PRIVATE], [PRIVATE, PUBLIC]]))
+    run.notice("member_unreachable")
+    run.until(run.workload.progress(10), attends=False)
+    run.deployment.networks.heal()
+
+
+def lose_a_disk(run: Run) -> None:
+    member = choose_member(run)
+    member.crash()
+    member.wipe()
+    run.keep_writing()
+    member.start()
+
+
+def lose_all_disks(run: Run) -> None:
+    """The cluster restores itself, and may lose what the backup had not yet called safe."""
+    safe_until = run.safe_until(run.master)
+    for member in run.members:
+        member.machine.signal_all(signal.SIGSTOP)
+    for member in run.members:
+        member.crash()
+        member.wipe()
+    run.workload.turn_off()
+    for member in run.members:
+        member.start()
+    accept_loss(run, safe_until)
+
+
+def accept_loss(run: Run, safe_until: float) -> None:
+    """After a restore, while the applications are off.  The read model may have events that the store has lost."""
+    master = run.master
+    log = run.fetch(lambda: run.admin.read(master, "$all"))
+    run.require("the restored store", checker.check_log(run.history, log, safe_until))
+    stored = {(each.stream, each.id) for each in log}
+    lost = [each for each in run.history.sent() if (each.stream, each.id) not in stored and each.stream not in run.history.deleted]
+    run.say(f"  {len(lost)} events are given up")
+    run.history.give_up(lost)
+    for each in run.history.sent():
+        each.acknowledged_at = each.acknowledged_at or time.time()
+    run.workload.start_over()
+    run.workload.turn_on()
+    run.keep_writing()
+    with run.quiet():
+        run.until(lambda: mend_the_read_model(run) or run.lagging_consumers())
+
+
+def mend_the_read_model(run: Run) -> list[str]:
+    for problem in run.problems([run.master]):
+        if problem.kind == "connector_failing" and "restore" in problem.cause:
+            run.shown[problem.kind] += 1
+            run.follow(problem, "rillctl connectors reset")
+            return [str(problem)]
+    return []
+
+
+def fill_the_small_disk(run: Run) -> None:
+    member = run.members[-1]
+    free = shutil.disk_usage(member.disk).free
+    execute("mount", "-o", f"remount,size={shutil.disk_usage(member.disk).used + (600 << 20)}", member.disk)
+    run.notice("disk_nearly_full", on=[member])
+    with open(member.disk / "filler", "wb", buffering=0) as filler, contextlib.suppress(OSError):
+        while True:
+            filler.write(bytes(1 << 20))
+    run.until(run.workload.progress(30), attends=False)
+    (member.disk / "filler").unlink()
+    execute("mount", "-o", f"remount,size={shutil.disk_usage(member.disk).used + free}", member.disk)
+
+
+def flip_a_bit(run: Run) -> None:
+    """In a closed segment.  An erasure and a purge are the next jobs to come by."""
+    member = choose_member(run)
+    local = [each for each in member.segments() if each.stat().st_size > 32 << 10]
+    if not local:
+        run.keep_writing(100)
+        return flip_a_bit(run)
+    with run.damaging(member), contextlib.suppress(FileNotFoundError), open(run.chance.choice(local), "r+b") as file:
+        file.seek(at := run.chance.randrange(8 << 10, 24 << 10))
+        byte = file.read(1)[0]
+        file.seek(at)
+        file.write(bytes([byte ^ 4]))
+        run.say(f"  at {at} of {os.path.basename(file.name)}")
+    erase(run, choose_customer(run))
+    return purge(run)
+
+
+def start_with_a_wrong_clock(run: Run) -> None:
+    """It may refuse to start, since its certificate is not valid yet."""
+    member = choose_member(run)
+    clock = WallClock(member.folder / "clock")
+    clock.set(offset := run.chance.choice([YEAR, -YEAR]))
+    run.say(f"  a year {'ahead' if offset > 0 else 'behind'}")
+    member.stop()
+    member.start(**clock.environment)
+    process, member.process = member.process, None
+    run.until(lambda: [] if process.poll() is not None or run.admin.ask(member, "GET", "/health/live").status == 204
+              else [f"{member.name} neither serves nor exits"], attends=False)
+    if process.poll() is None:
+        member.process = process
+        run.make_master(member)
+        run.keep_writing(10)
+        member.stop()
+    elif offset > 0:
+        raise Finding(f"{member.name} does not start with its clock a year ahead")
+    member.start()
+
+
+STEPS = [kill_a_process, crash_a_machine, crash_all_machines, crash_during_a_purge, pause_a_machine, cut_a_machine_off, lose_a_disk,
+         lose_all_disks, fill_the_small_disk, flip_a_bit, start_with_a_wrong_clock]

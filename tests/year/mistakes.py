@@ -1,0 +1,187 @@
+"""Steps in which the operator makes a mistake with copies, files or settings, or undoes one."""
+
+import dataclasses
+import json
+import re
+import shutil
+import time
+
+from deployment import Member
+from failures import accept_loss, choose_member
+from netns import run as execute
+from run import Run
+from routines import choose_customer, choose_stream, erase, purge
+
+
+def copy_folder(source: object, target: object) -> None:
+    execute("cp", "--archive", source, target)
+
+
+def use_the_spare(run: Run, *options: str) -> Member:
+    """It has production's settings but for the cluster.  Somebody appends an order there, which no receiver may get."""
+    spare = run.deployment.spare
+    spare.configure({key: value for key, value in run.deployment.settings_of(spare).items() if key != "cluster"})
+    spare.start(*options)
+    (spare.folder / "order.json").write_text(json.dumps({"amount": 1, "customer": -1}))
+    run.repeat(spare, "append", "order-staging", "order.json", "--type", "paid")
+    return spare
+
+
+def give_staging_productions_settings(run: Run) -> None:
+    run.deployment.spare.wipe()
+    spare = use_the_spare(run)
+    run.notice("backup_not_main", on=[spare])
+    problem = run.notice("backup_shared")
+    run.keep_writing(10)
+    spare.stop()
+    spare.wipe()
+    timeline = re.search(r"timeline (\d+)", problem.cause, re.I)[1]
+    done = problem.member.attempt(*problem.command("rillctl backup forget").replace("TIMELINE", timeline).split())
+    if done.returncode != 0:  # it asks whether that store is gone for good
+        run.follow(dataclasses.replace(problem, advice=done.stderr), "rillctl backup forget")
+
+
+def rehearse_on_a_clone(run: Run) -> None:
+    """With --copy, a deletion and a purge there change nothing here."""
+    stream, member = choose_stream(run), choose_member(run)
+    member.stop()
+    run.deployment.spare.wipe()
+    copy_folder(member.data, run.deployment.spare.data)
+    member.start()
+    spare = use_the_spare(run, "--copy")
+    spare.rillctl("erase", stream, "--all")
+    spare.attempt("rillctl", "purge")
+    spare.stop()
+    spare.wipe()
+    run.check_restore(run.safe_until(run.master))
+
+
+def roll_a_disk_back(run: Run) -> None:
+    """Its snapshot still has a customer who is erased and purged since."""
+    customer, member = choose_customer(run), choose_member(run)
+    member.crash()
+    copy_folder(member.data, member.disk / "snapshot")
+    member.start()
+    run.settle()
+    erase(run, customer)
+    purge(run)
+    with run.workload.without_readers():
+        member.crash()
+        member.wipe()
+        (member.disk / "snapshot").rename(member.data)
+        member.start()
+        run.await_replication()
+    run.settle()
+    purge(run)
+
+
+def start_before_the_disk_is_mounted(run: Run) -> None:
+    member = choose_member(run)
+    member.stop()
+    member.data.rename(member.disk / "unmounted")
+    member.start()
+    run.keep_writing()
+    if run.chance.random() < 0.7:
+        run.await_cluster()
+    member.crash()
+    member.wipe()
+    (member.disk / "unmounted").rename(member.data)
+    member.start()
+
+
+def clean_up_old_files(run: Run) -> None:
+    """A job removes a member's oldest segment."""
+    member = choose_member(run)
+    run.until(lambda: [] if member.segments() else ["no segment is closed"])
+    run.say(f"  remove {(oldest := member.segments()[0]).name}")
+    with run.damaging(member):
+        oldest.unlink(missing_ok=True)
+        if run.chance.random() < 0.5:
+            run.restart(member)
+    run.check([member])
+
+
+def put_old_files_back(run: Run) -> None:
+    """Segments from before a purge come back from somebody's copy, with the erased customer in them."""
+    customer, member = choose_customer(run), choose_member(run)
+    old = {each.name: each.read_bytes() for each in member.segments()}
+    erase(run, customer)
+    purge(run)
+    if strays := old.keys() - {each.name for each in member.segments()}:
+        for name in strays:
+            (member.data / name).write_bytes(old[name])
+        run.notice("set_aside", on=[member])
+        run.settle()
+        purge(run)
+
+
+def leave_a_setting_out(run: Run) -> None:
+    """The member then becomes master."""
+    member, setting = choose_member(run), run.chance.choice(["backup_url", "issuers"])
+    run.say(f"  {setting}")
+    right = member.settings
+    left_out = {setting, "local_segments_mb"} if setting == "backup_url" else {setting}
+    member.configure({key: value for key, value in right.items() if key not in left_out})
+    run.restart(member)
+    run.make_master(member)
+    run.notice({"backup_url": "backup_off", "issuers": "member_differs"}[setting])
+    run.until(run.workload.progress(10), attends=False)
+    member.configure(right)
+    run.restart(member)
+    run.await_backup()
+    run.check_restore(run.safe_until(run.master))
+
+
+def change_the_clusters_secret(run: Run) -> None:
+    """The connectors' secrets depend on it."""
+    run.deployment.change_secret(run.deployment.secret)
+    for member in (order := run.chance.sample(run.members, 3)):
+        member.stop()
+        member.start()
+        if member is not order[-1]:
+            run.notice("member_differs")
+            run.keep_writing()
+
+
+def get_one_stream_back(run: Run) -> None:
+    stream, master = choose_stream(run), run.master
+    moment = run.end_of(master)
+    run.await_backup()
+    master.rillctl("delete", stream)
+    run.keep_writing()
+    said = master.rillctl("restore", run.deployment.bucket.url, "--stream", stream, "--until", moment, with_notices=True)
+    for command in re.findall(r"`rillctl (.*?)`", said):
+        master.rillctl(*command.split())
+
+
+def undo_a_mistake(run: Run) -> None:
+    """As docs/restoring.md says.  An erasure after the moment must outlast the restore."""
+    stream, customer = choose_stream(run), choose_customer(run)
+    run.keep_writing()
+    with run.quiet():
+        run.until(run.lagging_consumers)
+        moment, safe_until = run.end_of(run.master), time.time()
+        run.master.rillctl("delete", stream, "--hard")
+    run.keep_writing()
+    erase(run, customer)
+    if run.chance.random() < 0.5:
+        run.say("  and purge")
+        run.history.deleted.add(stream)  # which no restore can undo then
+        purge(run)
+    run.await_backup()
+    run.workload.turn_off()
+    first, *others = run.chance.sample(run.members, 3)
+    for member in run.members:
+        member.stop()
+        shutil.rmtree(member.data)
+    if "projection(s) will start over" in first.rillctl("restore", run.deployment.bucket.url, "--until", moment, with_notices=True):
+        run.history.reset_projection(moment)
+    first.start()
+    run.until(lambda: [] if first.host in first.attempt("rillctl", "cluster").stdout else [f"{first.name} is not listed"], attends=False)
+    for member in others:
+        member.start()
+    accept_loss(run, safe_until)
+
+
+STEPS = [give_staging_productions_settings, rehearse_on_a_clone, roll_a_disk_back, start_before_the_disk_is_mounted, clean_up_old_files,
+         put_old_files_back, leave_a_setting_out, change_the_clusters_secret, get_one_stream_back, undo_a_mistake]
