@@ -175,7 +175,7 @@ class Deployment(contextlib.ExitStack):
         file.touch(0o600)
         file.write_text(secrets.token_hex(32))
 
-    def settings_of(self, member: Member) -> dict:
+    def settings_of(self, member: Member, priority: int = 0) -> dict:
         """0.5 has them all."""
         return {
             "cache_mb": 32, "sign_in": "required", "backup_url": self.bucket.url, "local_segments_mb": 2,
@@ -183,7 +183,7 @@ class Deployment(contextlib.ExitStack):
                     "ca_file": str(self.authority.root)},
             "issuers": [{"name": "corp", "issuer": self.issuer.url, "audience": "rill", "ca_file": str(self.authority.root),
                          "groups": {role: role for role in ("sales", "hr", "guest")}, "refresh_seconds": 10}],
-            "cluster": {"listen": member.listen, "secret_file": str(self.secret), "heartbeat_ms": 500,
+            "cluster": {"listen": member.listen, "secret_file": str(self.secret), "heartbeat_ms": 500, "priority": priority,
                         "nodes": [{"listen": each.listen, "url": each.url} for each in self.members]}}
 
     def token(self, *roles: str, **claims: object) -> str:

@@ -177,6 +177,7 @@ def start_with_a_wrong_clock(run: Run) -> None:
     clock.set(offset := run.chance.choice([YEAR, -YEAR]))
     run.say(f"  a year {'ahead' if offset > 0 else 'behind'}")
     member.stop()
+    member.configure(run.deployment.settings_of(member, priority=1))
     member.start(**clock.environment)
     process, member.process = member.process, None
     run.until(lambda: [] if process.poll() is not None or run.admin.ask(member, "GET", "/health/live").status == 204
@@ -188,6 +189,7 @@ def start_with_a_wrong_clock(run: Run) -> None:
         member.stop()
     elif offset > 0:
         raise Finding(f"{member.name} does not start with its clock a year ahead")
+    member.configure(run.deployment.settings_of(member))
     member.start()
 
 

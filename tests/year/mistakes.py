@@ -119,14 +119,13 @@ def leave_a_setting_out(run: Run) -> None:
     """The member then becomes master."""
     member, setting = choose_member(run), run.chance.choice(["backup_url", "issuers"])
     run.say(f"  {setting}")
-    right = member.settings
     left_out = {setting, "local_segments_mb"} if setting == "backup_url" else {setting}
-    member.configure({key: value for key, value in right.items() if key not in left_out})
+    member.configure({key: value for key, value in run.deployment.settings_of(member, priority=1).items() if key not in left_out})
     run.restart(member)
     run.make_master(member)
     run.notice({"backup_url": "backup_off", "issuers": "member_differs"}[setting])
     run.until(run.workload.progress(10), attends=False)
-    member.configure(right)
+    member.configure(run.deployment.settings_of(member))
     run.restart(member)
     run.await_backup()
     run.check_restore(run.safe_until(run.master))

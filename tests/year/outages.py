@@ -4,6 +4,7 @@ import urllib.parse
 
 from run import Run
 from routines import choose_customer, erase
+from workload import CUSTOMERS
 
 
 def lose_the_bucket_for_a_while(run: Run) -> None:
@@ -52,14 +53,13 @@ def lose_the_receiver_for_a_weekend(run: Run) -> None:
     """A customer whose events wait for it is erased."""
     run.workload.receiver.status = 503
     run.keep_writing(30)
-    problem = run.notice("connector_failing")
+    run.notice("connector_failing")
     with run.quiet():
-        run.workload.first_customer += 8
-    choose_customer(run)
-    erase(run, max(each.customer for each in run.history.live_orders() if each.customer < run.workload.first_customer - 2))
+        run.workload.first_customer += CUSTOMERS
+        run.until(run.lagging_projection)
+    waiting = [each for each in run.history.live_orders() if (each.stream, each.id) not in run.workload.receiver.delivered]
+    erase(run, waiting[0].customer)
     run.workload.receiver.status = 200
-    if run.chance.random() < 0.5:
-        run.follow(problem, "rillctl connectors restart")
 
 
 def kill_postgresql(run: Run) -> None:

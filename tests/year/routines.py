@@ -38,7 +38,7 @@ def choose_customer(run: Run) -> int:
     run.keep_writing()
     with run.quiet():
         run.workload.first_customer += 2
-        run.until(lambda: checker.check_totals(run.history, run.admin.get(run.master, "/projection/receipts/state")))
+        run.until(run.lagging_projection)
     left = {each.customer for each in run.history.live_orders() if each.customer < run.workload.first_customer}
     if not (left := sorted(left - run.history.without_mail)):
         return choose_customer(run)

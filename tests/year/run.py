@@ -147,10 +147,12 @@ class Run:
         return self.await_cluster()[0]
 
     def make_master(self, member: Member) -> None:
+        """It must have the highest priority.  A member that lags at that moment is passed over."""
         def faults() -> list[str]:
-            if (master := self.master) is not member:
-                master.rillctl("step-down")
-            return [f"{member.name} does not become master"] * (master is not member)
+            if (master := self.master) is member:
+                return []
+            master.rillctl("step-down")
+            return [f"{member.name} does not become master"]
 
         self.until(faults)
 
@@ -266,11 +268,14 @@ class Run:
         asked = time.time()
         self.until(lambda: [] if self.safe_until(self.master) > asked else ["the backup does not catch up"])
 
+    def lagging_projection(self) -> Iterator[str]:
+        return checker.check_totals(self.history, self.admin.get(self.master, "/projection/receipts/state"))
+
     def lagging_consumers(self) -> Iterator[str]:
         for name, each in {"the consumer": self.workload.consumer, "the webhook": self.workload.receiver,
                            "the subscriber": self.workload.subscriber}.items():
             yield from checker.check_deliveries(self.history, name, each.delivered.copy())
-        yield from checker.check_totals(self.history, self.admin.get(self.master, "/projection/receipts/state"))
+        yield from self.lagging_projection()
         table = self.deployment.postgres.attempt(ROWS)
         yield from [table.stderr] if table.returncode else checker.check_table(self.history, table.stdout.splitlines())
 
