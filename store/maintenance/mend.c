@@ -171,10 +171,11 @@ copy_blocks(struct mender *m, struct segment_file *file)
 		if (!m->mend->proceed(m->mend->arg))
 			return ERR_UNAVAILABLE;
 		found = read_block(m, file, position, &block);
-		if (found == ERR_CORRUPT || found == ERR_IO)
-			continue;
 		if (found == ERR_NO_MEMORY)
 			return found;
+		/* A stub's block is as unreadable here as a damaged one. */
+		if (found != ERR_OK && found != ERR_NO_EVENT)
+			continue;
 		e = fetch_below(m, block.first);
 		if (e == ERR_OK && found == ERR_OK)
 			e = segment_writer_add(m->writer,

@@ -9,7 +9,7 @@ from erasing import erase
 from events import ADMIN, JSON, path
 from node import Node, wait_until
 from residue import MARK, files_with_mark
-from shipping import (SECONDS, Site, await_master, await_shipped, ctl, fill, lose_disk, metric, read,
+from shipping import (SECONDS, Site, await_log, await_master, await_shipped, ctl, fill, lose_disk, metric, read,
                       run_rillctl, segments, succeeded, values, write)
 
 
@@ -42,6 +42,24 @@ def restart(node: Node, **settings: object) -> None:
     node.stop()
     node.settings.update(settings)
     node.start()
+
+
+def test_mending_a_damaged_stub_keeps_its_events(site: Site) -> None:
+    """Without the bucket, only the node's own mending can replace the file."""
+    node = site.shipper(local_segments_mb=1)
+    events = write_history(node)
+    node.stop()
+    with open(segments(node)[0], "r+b") as stub:
+        stub.seek(4 * 4096 + 200)  # the filter follows two headers, the directory and its top
+        stub.write(b"damage")
+    site.bucket.set_reachable(False)
+    node.start()
+    await_log(node, "No event is affected")
+    wait_until(lambda: "cannot mend" in node.output or "mended segment" in node.output, SECONDS, "it has tried to mend the file")
+    site.bucket.set_reachable(True)
+    assert read(node) == events
+    await_log(node, "replaced the damaged")
+    succeeded(ctl(node, "verify"))
 
 
 def test_only_readers_of_old_events_need_the_bucket(site: Site) -> None:
