@@ -142,6 +142,8 @@ class Deployment(contextlib.ExitStack):
         (folder / "authority").mkdir()
         self.authority = Authority(folder / "authority", expires=time.time() + 3650 * DAY)
         self.start_servers()
+        for member in [*self.members, self.spare]:
+            self.callback(member.crash)  # before their servers, so that the logs end with what went wrong
         self.secret = folder / "cluster.secret"
         self.change_secret(self.secret)
         for member in [*self.members, self.spare]:

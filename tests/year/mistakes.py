@@ -18,9 +18,11 @@ def copy_folder(source: object, target: object) -> None:
 
 
 def use_the_spare(run: Run, *options: str) -> Member:
-    """It has production's settings but for the cluster.  Somebody appends an order there, which no receiver may get."""
+    """It has production's settings and keys, but no cluster.  Somebody appends an order there, which no receiver may get."""
     spare = run.deployment.spare
-    spare.configure({key: value for key, value in run.deployment.settings_of(spare).items() if key != "cluster"})
+    settings = {**run.deployment.settings_of(spare), "connector_key_file": str(run.deployment.secret)}
+    del settings["cluster"]
+    spare.configure(settings)
     spare.start(*options)
     (spare.folder / "order.json").write_text(json.dumps({"amount": 1, "customer": -1}))
     run.repeat(spare, "append", "order-staging", "order.json", "--type", "paid")

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import json
+import re
 import signal
 import time
 
@@ -60,6 +61,13 @@ def erase(run: Run, customer: int, only_mail: bool = False) -> None:
     if run.chance.random() < 0.3:
         interrupt(run, command, 0.15)
     run.master.rillctl(*command)
+    # A scavenged event no longer leads to its copies, so the manual says to search for them.
+    deleted = {each.stream.replace("order-", "receipt-") for each in run.history.sent()
+               if each.customer == customer and each.stream in run.history.deleted}
+    if deleted:
+        found = run.master.attempt("rillctl", "find", "--everywhere", mail_of(customer)).stdout
+        for stream in deleted.intersection(re.findall(r"receipt-\w+", found)):
+            run.master.rillctl("erase", stream, "--all")
     (run.history.without_mail if only_mail else run.history.erased).add(customer)
     run.await_replication()
     run.history.forgotten |= {customer}
