@@ -7,6 +7,7 @@
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/buf.h"
+#include "lib/identity.h"
 #include "lib/json/string.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/events.h"
@@ -17,6 +18,7 @@
 #include "store/process/transaction.h"
 #include "store/projections/projection.h"
 #include "store/projections/traces.h"
+#include "store/read/source.h"
 
 #define ROWS 512 /* in one snapshot */
 
@@ -55,6 +57,7 @@ traces_init(struct traces *t, struct store *st)
 	*t = (struct traces){.store = st,
 	    .next = UINT64_MAX,
 	    .page = page_new(),
+	    .origin = page_new(),
 	    .max_copies = TRACES_MAX_COPIES,
 	    .causes = xcalloc(SLOTS, sizeof(*t->causes))};
 	e = projection_readers_init(&t->readers, st);
@@ -73,6 +76,7 @@ traces_fini(struct traces *t)
 	free(t->copies);
 	free(t->causes);
 	page_free(&t->page);
+	page_free(&t->origin);
 	projection_readers_fini(&t->readers);
 }
 
@@ -137,14 +141,67 @@ traces_has(const struct traces *t, struct slice stream, int64_t number)
 }
 
 static bool
-names_cause(const struct traces *t, struct json_value metadata)
+names_cause(const struct traces *t, struct json_value metadata, struct guid *id)
 {
 	const struct json_value v = json_member(metadata, "$causedBy");
-	struct guid id;
 
 	return v.kind == JSON_KIND_STRING &&
-	       guid_parse(&id, slice(v.text.p + 1, v.text.n - 2)) &&
-	       is_cause(t, id);
+	       guid_parse(id, slice(v.text.p + 1, v.text.n - 2)) &&
+	       is_cause(t, *id);
+}
+
+/* Where one of Rill's projections has read the cause.  False: it does not say.
+ */
+static bool
+read_origin(struct json_value metadata, struct buf *feed, int64_t *place)
+{
+	const struct json_value feeds = json_member(metadata, "$s");
+	struct json_value v = json_member(metadata, "$c");
+	struct slice name = slice_str("$all");
+	struct json_iter it;
+
+	if (json_member(metadata, "$projection").kind != JSON_KIND_STRING)
+		return false;
+	if (feeds.kind == JSON_KIND_OBJECT) {
+		json_iter_init(&it, feeds);
+		if (!json_iter_member(&it, &name, &v))
+			return false;
+		json_unescape(feed, slice(name.p - 1, name.n + 2));
+	} else {
+		buf_add_slice(feed, name);
+	}
+	return !buf_failed(feed) && v.kind == JSON_KIND_NUMBER &&
+	       json_int(v.text, place) && *place >= 0;
+}
+
+/*
+ * An id can be in several streams.  A copy is spared only if its origin leads
+ * to another event with that id: an import may have moved the places.
+ */
+static enum err
+check_origin(struct txn *tx, struct traces *t, struct json_value metadata,
+    const struct guid *id, bool *is_copy)
+{
+	struct buf feed = {.limit = STREAM_MAX_META_NAME};
+	struct source s = {.who = identity_server(), .follows_links = true};
+	const struct entry *found;
+	int64_t place;
+	enum err e = ERR_NO_EVENT;
+
+	page_reset(t->origin);
+	if (read_origin(metadata, &feed, &place)) {
+		s.name = buf_slice(&feed);
+		if ((e = source_open(tx, &s)) == ERR_OK)
+			e = source_event(tx, &s, place, t->origin);
+	}
+	if (e == ERR_OK) {
+		found = page_entry(t->origin, 0);
+		*is_copy = guid_cmp(&entry_subject(found)->id, id) != 0 ||
+			   traces_has(t, entry_subject_stream(found),
+			       entry_subject(found)->number);
+	}
+	buf_fini(&feed);
+	return e == ERR_DEADLOCK || e == ERR_RECOVERY ? e : ERR_OK;
 }
 
 bool
@@ -196,6 +253,7 @@ inspect_event(struct txn *tx, struct traces *t, const struct all_row *row)
 	char name[STREAM_MAX_META_NAME];
 	struct json_value metadata = {.kind = JSON_KIND_NULL};
 	struct slice target;
+	struct guid cause;
 	int64_t number;
 	bool is_link, is_copy;
 	enum err err = tbl_events_get(tx, t->page, row->stream_id, &e.event);
@@ -205,9 +263,12 @@ inspect_event(struct txn *tx, struct traces *t, const struct all_row *row)
 	t->bytes += event_record_size(&e.event);
 	is_link = link_parse(&e.event, &number, &target);
 	is_copy = json_parse(&metadata, e.event.metadata, NULL) &&
-		  names_cause(t, metadata) &&
+		  names_cause(t, metadata, &cause) &&
 		  !(is_link && is_only_provenance(metadata)) &&
 		  !is_cause(t, e.event.id);
+	if (is_copy &&
+	    (err = check_origin(tx, t, metadata, &cause, &is_copy)) != ERR_OK)
+		return err;
 	if (!is_copy && !(is_link && is_cause(t, link_key(target, number))))
 		return ERR_OK;
 	e.stream.p = name;

@@ -48,7 +48,7 @@ struct traces {
 	size_t ncauses;
 	uint64_t next, end; /* positions that are left to read */
 	uint64_t read, bytes;
-	struct page *page;
+	struct page *page, *origin;
 };
 
 /* Returns as transaction_read().  Always call traces_fini(). */
