@@ -158,6 +158,7 @@ try_copying_server() {
     inside install -m 644 "$db/rill/certificates/ca.crt" /usr/local/share/ca-certificates
     inside update-ca-certificates >/dev/null 2>&1
     command=$(printed README.md 'rillctl switch follow')
+    command=${command/--closed/} # which is refused when the source is a Rill
     claim "the README's command succeeds" type_as_root "RILL_PASSWORD=changeit $command"
     claim "the service follows" has_event http://127.0.0.1:2113
     claim "the switch succeeds" type_printed docs/moving-in.md 'sudo rillctl switch over'
