@@ -62,6 +62,19 @@ def test_mending_a_damaged_stub_keeps_its_events(site: Site) -> None:
     succeeded(ctl(node, "verify"))
 
 
+@pytest.mark.parametrize("keeps_size", [True, False], ids=["overwritten", "cut short"])
+def test_damaged_files_of_the_cache_are_fetched_again(site: Site, keeps_size: bool) -> None:
+    node = site.shipper(local_segments_mb=1)
+    write_history(node)
+    restart(node)
+    succeeded(ctl(node, "verify"))
+    cached = [file for file in (node.data / "store/cache").iterdir() if file.is_file()]
+    assert cached
+    for file in cached:
+        file.write_bytes(bytes(file.stat().st_size if keeps_size else 10))
+    succeeded(ctl(node, "verify"))
+
+
 def test_only_readers_of_old_events_need_the_bucket(site: Site) -> None:
     node = site.shipper(local_segments_mb=1)
     events = write_history(node)

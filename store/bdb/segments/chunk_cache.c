@@ -21,6 +21,7 @@
 #define POLL_MS   1
 #define REPEAT_MS 100 /* a busy or restarted fetcher loses requests */
 #define UNDER_WAY 16  /* requests of one thread, so that others get a turn */
+#define MAX_DROPS 16  /* the damage may be in the stub, and then stays */
 
 struct held_part {
 	struct chunk_part part; /* the key */
@@ -32,7 +33,7 @@ struct holding {
 	uint64_t bytes;
 	void *parts; /* a tree of tsearch(), of struct held_part */
 	struct chunk_request misses[CHUNK_CACHE_MAX_MISSES];
-	size_t nmisses;
+	size_t nmisses, drops;
 };
 
 static _Thread_local struct chunk_request last_miss;
@@ -199,6 +200,20 @@ remove_answer(const char *dir, const struct chunk_part *c, const char *suffix)
 	lease_check();
 	unlink(path);
 	free(path);
+}
+
+bool
+chunk_cache_drop(const char *dir, const struct chunk_part *part)
+{
+	const struct chunk_part whole = chunk_of(part);
+	struct held_part *held = (struct held_part *)find_held(part);
+
+	remove_answer(dir, &whole, "");
+	remove_answer(dir, part, "");
+	if (held != NULL)
+		tdelete(part, &holding->parts, compare_parts);
+	free(held);
+	return holding == NULL || holding->drops++ < MAX_DROPS;
 }
 
 void

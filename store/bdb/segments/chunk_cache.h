@@ -72,6 +72,12 @@ bool chunk_cache_is_held(const struct chunk_part *);
 /* Copy a part's bytes.  ERR_OFFLOADED: it is not here.  ERR_IO. */
 enum err chunk_cache_read(const char *dir, const struct chunk_part *, char *);
 
+/*
+ * Remove a part that is damaged or cannot be read, so that it is fetched again.
+ * False: this thread has tried that often enough, and should give up.
+ */
+bool chunk_cache_drop(const char *dir, const struct chunk_part *);
+
 /* Note what this thread has missed, or take the last such note back. */
 void chunk_cache_note_miss(const struct chunk_request *);
 void chunk_cache_withdraw_miss(void);

@@ -189,36 +189,81 @@ join_records(char *bytes, uint64_t at, size_t n)
 	}
 }
 
-/* As segment_parts_read_block(), for a stub. */
+/* The part of the blob's bytes from at to last that is in one chunk. */
+static struct chunk_part
+part_at(const struct segment_parts *p, uint64_t at, uint64_t last)
+{
+	struct chunk_part part = {
+	    .index = at / CHUNK_BYTES, .offset = (uint32_t)(at % CHUNK_BYTES)};
+
+	part.bytes = (uint32_t)MIN(last - at + 1, CHUNK_BYTES - part.offset);
+	memcpy(part.blob, p->stub.blob, sizeof(p->stub.blob));
+	return part;
+}
+
+/* A block, and where it is in the blob. */
+struct offloaded_block {
+	const struct segment_block *block;
+	uint64_t first, last;
+	enum block_walk walk;
+};
+
+static enum err
+read_and_check(
+    const struct segment_parts *p, const struct offloaded_block *b, char *room)
+{
+	struct chunk_request r = {.position = p->stub.position};
+	enum err err = ERR_OK;
+	uint64_t at;
+
+	for (at = b->first; err == ERR_OK && at <= b->last;
+	     at += r.part.bytes) {
+		r.part = part_at(p, at, b->last);
+		err = read_from_cache(p, &r, b->walk, room + (at - b->first));
+	}
+	if (err != ERR_OK)
+		return err;
+	join_records(room, b->first, b->last - b->first + 1);
+	return check_part(b->block->offset, room, b->block->bytes);
+}
+
+/* False: fetching it again has not helped so far. */
+static bool
+drop_from_cache(const struct segment_parts *p, const struct offloaded_block *b)
+{
+	struct chunk_part part;
+	bool may_retry = true;
+	uint64_t at;
+
+	for (at = b->first; at <= b->last; at += part.bytes) {
+		part = part_at(p, at, b->last);
+		may_retry &= chunk_cache_drop(p->dir, &part);
+	}
+	return may_retry;
+}
+
+/* As segment_parts_read_block(), for a stub.  The cache's files can be damaged
+ * too. */
 static enum err
 read_offloaded(const struct segment_parts *p, const struct segment_block *block,
     struct buf *packed)
 {
-	const uint64_t first = segment_parts_file_offset(block->offset);
-	const uint64_t last = segment_parts_file_offset(
-	    block->offset + block->bytes + SEGMENT_CRC_BYTES - 1);
-	const enum block_walk walk = block_walks_note(block);
-	struct chunk_request r = {.position = p->stub.position};
-	enum err err = ERR_OK;
-	uint64_t at;
+	const struct offloaded_block b = {.block = block,
+	    .first = segment_parts_file_offset(block->offset),
+	    .last = segment_parts_file_offset(
+		block->offset + block->bytes + SEGMENT_CRC_BYTES - 1),
+	    .walk = block_walks_note(block)};
+	enum err err;
 	char *room;
 
-	if (last >= p->stub.tail_at)
+	if (b.last >= p->stub.tail_at)
 		return ERR_CORRUPT;
-	if ((room = buf_room(packed, last - first + 1)) == NULL)
+	if ((room = buf_room(packed, b.last - b.first + 1)) == NULL)
 		return ERR_NO_MEMORY;
-	memcpy(r.part.blob, p->stub.blob, sizeof(p->stub.blob));
-	for (at = first; err == ERR_OK && at <= last; at += r.part.bytes) {
-		r.part.index = at / CHUNK_BYTES;
-		r.part.offset = (uint32_t)(at % CHUNK_BYTES);
-		r.part.bytes =
-		    (uint32_t)MIN(last - at + 1, CHUNK_BYTES - r.part.offset);
-		err = read_from_cache(p, &r, walk, room + (at - first));
-	}
-	if (err != ERR_OK)
-		return err;
-	join_records(room, first, last - first + 1);
-	if ((err = check_part(block->offset, room, block->bytes)) == ERR_OK)
+	err = read_and_check(p, &b, room);
+	if ((err == ERR_CORRUPT || err == ERR_IO) && drop_from_cache(p, &b))
+		err = read_and_check(p, &b, room);
+	if (err == ERR_OK)
 		buf_end(packed, room + block->bytes);
 	return err;
 }
