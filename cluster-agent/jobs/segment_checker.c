@@ -295,9 +295,11 @@ check_suspect(struct segment_checker *c)
 {
 	uint64_t position, end;
 
-	if (block_reader_take_failure(c->env, &position) &&
-	    find_damaged(c, position) == NULL)
+	if (!block_reader_take_failure(c->env, &position))
+		return;
+	if (find_damaged(c, position) == NULL)
 		check_segment(c, position, &end);
+	c->job->pause_ms = MIN_PAUSE_MS; /* more may be waiting */
 }
 
 /* Check the round's next segment.  False: there is nothing to do just now. */

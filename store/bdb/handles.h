@@ -18,6 +18,8 @@
 #include "store/bdb/regions.h"
 #include "store/bdb/txn.h"
 
+#define ENV_DAMAGE_SLOTS 64
+
 /* The start of the region that is Rill's own.  The undo log follows. */
 struct env_shared {
 	_Atomic uint64_t segments_epoch; /* see block_reader_invalidate() */
@@ -26,6 +28,7 @@ struct env_shared {
 	_Atomic uint64_t open_bytes, largest_bytes; /* see disk_space.h */
 	_Alignas(64) struct journal_end journal;
 	_Alignas(64) struct table_changes changes;
+	_Atomic uint64_t found_damage[ENV_DAMAGE_SLOTS]; /* as failed_read */
 };
 #define ENV_SHARED_BYTES 4096
 

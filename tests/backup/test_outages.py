@@ -137,15 +137,17 @@ def test_an_empty_node_waits_until_it_can_read_its_backup(site: Site) -> None:
 
 
 @pytest.mark.parametrize("command", ["verify", "backup"])
-def test_a_segment_that_a_command_finds_damaged_is_replaced(site: Site, command: str) -> None:
+def test_the_segments_that_a_command_finds_damaged_are_replaced(site: Site, command: str) -> None:
     node = site.shipper()
-    fill(node, "old", 100)
-    wait_until(lambda: segments(node) and segments(node)[0].name in str(site.catalog()["segments"]), SECONDS, "a segment is uploaded")
-    with open(segments(node)[0], "r+b") as file:
-        file.seek(9000)
-        file.write(bytes(100))
+    for count in 1, 2:
+        fill(node, "old", 100)
+        wait_until(lambda count=count: len(site.catalog()["segments"]) >= count, SECONDS, "a segment is uploaded")
+    for damaged in segments(node)[:2]:
+        with open(damaged, "r+b") as file:
+            file.seek(9000)
+            file.write(bytes(100))
     assert ctl(node, command, *[site.top / "folder"] * (command == "backup")).returncode == 65
-    await_log(node, "replaced the damaged")
+    wait_until(lambda: node.output.count("replaced the damaged") == 2, SECONDS, "both are replaced")
     succeeded(ctl(node, "verify"))
 
 

@@ -46,8 +46,17 @@ note_failure(const struct txn *tx, const struct stored_block *b,
 void
 block_reader_put_failure(struct env *env, uint64_t position)
 {
+	uint64_t found;
+	size_t i;
+
 	env_pin(env);
-	atomic_store(&env->shared->failed_read, position + 1);
+	for (i = 0; i < ENV_DAMAGE_SLOTS; i++) {
+		found = 0;
+		if (atomic_compare_exchange_strong(
+			&env->shared->found_damage[i], &found, position + 1) ||
+		    found == position + 1)
+			break;
+	}
 	env_unpin(env);
 }
 
@@ -55,9 +64,12 @@ bool
 block_reader_take_failure(struct env *env, uint64_t *position)
 {
 	uint64_t noted;
+	size_t i;
 
 	env_pin(env);
 	noted = atomic_exchange(&env->shared->failed_read, 0);
+	for (i = 0; noted == 0 && i < ENV_DAMAGE_SLOTS; i++)
+		noted = atomic_exchange(&env->shared->found_damage[i], 0);
 	env_unpin(env);
 	*position = noted - 1;
 	return noted != 0;

@@ -52,12 +52,12 @@ void block_reader_release(struct stored_block *);
 bool block_reader_is_stale(const struct txn *, const struct stored_block *);
 
 /*
- * Get and forget the last position at which any process could not read a block.
- * False: there is none.
+ * Get and forget the last position at which any process could not read a block,
+ * or else one that was put.  False: there is none.
  */
 bool block_reader_take_failure(struct env *, uint64_t *position);
 
-/* Note one for whoever has found damage by other means. */
+/* Note one for whoever has found damage by other means.  Up to 64 can wait. */
 void block_reader_put_failure(struct env *, uint64_t position);
 
 /*
