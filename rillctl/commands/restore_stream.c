@@ -31,7 +31,6 @@
 #include "store/connectors/connector.h"
 #include "store/connectors/filter.h"
 #include "store/connectors/settings.h"
-#include "store/connectors/sql_mapping.h"
 #include "store/events/name.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/one_stream/saved_stream.h"
@@ -179,28 +178,24 @@ show_copied(void *arg, uint64_t events)
 	ctl_progress_show(&c->progress, events, c->saved.facts.events, events);
 }
 
-/* A connector_each_f. */
+/* A connector_each_f.  A model may have followed the deletion, or been filled
+ * since. */
 static enum err
-print_if_told_of_deletion(void *stream, struct connector *connector)
+print_if_affected(void *stream, struct connector *connector)
 {
 	json_t *settings = json_object_get(connector->definition, "active");
 	char why[CONNECTOR_WHY_SIZE];
 	struct connector_filter filter;
-	json_t *mapping;
 
 	if (!connector_exists(connector) ||
 	    connector_type_of(settings) != CONNECTOR_SQL ||
 	    !connector_filter_init(&filter, settings, why))
 		return ERR_OK;
-	mapping = sql_mapping_read(settings, why);
-	if (json_object_get(
-		json_object_get(mapping, "types"), SQL_ON_DELETED) != NULL &&
-	    connector_filter_accepts_stream(&filter, *(struct slice *)stream))
+	if (connector_filter_accepts_stream(&filter, *(struct slice *)stream))
 		ctl_text_fail(0,
-		    "the read model of %s may have followed the deletion; "
+		    "the read model of %s may lack these events; to be sure, "
 		    "run `rillctl connectors rebuild %s`",
 		    connector->id, connector->id);
-	json_decref(mapping);
 	connector_filter_fini(&filter);
 	return ERR_OK;
 }
@@ -233,10 +228,10 @@ print_notices(struct command *c)
 		    "events, and links to the originals do not lead "
 		    "to them");
 	if (r->sets_metadata && !r->are_copies &&
-	    connector_list(r->store, CONNECTOR_DEFINITIONS,
-		print_if_told_of_deletion, &r->target) != ERR_OK)
-		ctl_text_fail(0, "the connectors cannot be read; rebuild any "
-				 "read model that has followed the deletion");
+	    connector_list(r->store, CONNECTOR_DEFINITIONS, print_if_affected,
+		&r->target) != ERR_OK)
+		ctl_text_fail(0, "the connectors cannot be read; rebuild the "
+				 "read models of this stream");
 	if (r->loses_tags)
 		ctl_text_fail(0,
 		    "the tag rules of its old category do not cover %s, so "

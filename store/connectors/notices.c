@@ -21,6 +21,8 @@
 #define MAX_NOTICES 1024
 #define MAX_BYTES   (4 << 20)
 
+#define MAX_LATER_METADATA 16 /* of a deletion, in which it may be undone */
+
 static bool
 is_full(const struct notices *n)
 {
@@ -96,20 +98,52 @@ check_is_new(struct txn *tx, struct slice name, int64_t number)
 	return was_deleted ? ERR_NO_EVENT : ERR_OK;
 }
 
-/* ERR_NO_EVENT: the stream again shows an event from before this position. */
+/* The least $tb of the metadata that follows this number, or of some of it. */
 static enum err
-check_still_holds(struct txn *tx, struct slice name, uint64_t deleted_at)
+find_least_truncation(
+    struct txn *tx, struct slice name, int64_t number, int64_t *least)
+{
+	char meta[STREAM_MAX_META_NAME];
+	struct page *page = page_new();
+	struct json_fault fault;
+	struct stream_record r;
+	struct settings s;
+	struct event ev;
+	int64_t n;
+	enum err e = tbl_streams_get(tx, name_meta(meta, name), &r);
+
+	for (n = number + 1;
+	     e == ERR_OK && n <= MIN(r.last, number + MAX_LATER_METADATA);
+	     n++) {
+		ev = (struct event){.number = n};
+		if ((e = tbl_events_get(tx, page, r.id, &ev)) == ERR_OK &&
+		    settings_read(&s, &ev, &fault))
+			*least = MIN(*least, s.truncate_before);
+		page_reset(page);
+	}
+	page_free(&page);
+	return e == ERR_NO_EVENT || e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
+/*
+ * ERR_NO_EVENT: the stream has shown an event from before the deletion again.
+ * A scavenge that removes the later metadata also removes the deletion.
+ */
+static enum err
+check_still_holds(
+    struct txn *tx, struct slice name, int64_t number, uint64_t deleted_at)
 {
 	struct stream_record r;
 	uint64_t position;
 	int64_t first;
 	enum err e = tbl_streams_get(tx, name, &r);
 
-	if (e != ERR_OK)
+	if (e != ERR_OK || r.is_deleted)
 		return e == ERR_NO_STREAM ? ERR_OK : e;
-	first = MAX(r.first, r.settings.truncate_before);
-	if (r.is_deleted || first > r.last)
-		return ERR_OK;
+	first = r.settings.truncate_before;
+	if ((e = find_least_truncation(tx, name, number, &first)) != ERR_OK ||
+	    (first = MAX(first, r.first)) > r.last)
+		return e;
 	if ((e = tbl_events_locate(tx, r.id, &first, &position)) != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
 	return position < deleted_at ? ERR_NO_EVENT : ERR_OK;
@@ -133,7 +167,7 @@ add_deletion(struct txn *tx, struct notices *n, const struct block_record *r)
 	name = slice(memcpy(raw, name.p, name.n), name.n);
 	if ((e = check_stream(tx, n, name)) == ERR_OK &&
 	    (e = check_is_new(tx, name, number)) == ERR_OK &&
-	    (e = check_still_holds(tx, name, ev.position)) == ERR_OK &&
+	    (e = check_still_holds(tx, name, number, ev.position)) == ERR_OK &&
 	    (e = add_entry(n, &ev, &entry)) == ERR_OK)
 		e = page_copy(n->page, name, &entry->target_stream);
 	return e == ERR_NO_EVENT ? ERR_OK : e;

@@ -85,15 +85,15 @@ def test_hidden_events_come_back_as_they_were(site: Site, mistake: str) -> None:
     assert read(node, ORDER) == before
 
 
-def test_it_names_the_read_models_that_have_followed_the_deletion(site: Site) -> None:
+def test_it_names_the_read_models_of_the_stream(site: Site) -> None:
     node = site.shipper(connector=True)
-    for name, section, prefix in ("follows", "$deleted", "order-"), ("ignores", "tested", "order-"), ("other", "$deleted", "cart-"):
+    for name, prefix in ("orders", "order-"), ("carts", "cart-"):
         Connector(node, name).create({"instanceTypeName": "sql-sink", "connectionString": f"postgresql://127.0.0.1:{free_port()}/shop",
-                                      "sql": f"-- on: {section}\nSELECT 1", FILTER + "expression": prefix}).do("POST", "/start")
+                                      "sql": "-- on: $deleted\nSELECT 1", FILTER + "expression": prefix}).do("POST", "/start")
     moment = write(node, ORDER, 1)
     await_shipped(node)
     delete(node, ORDER)
-    assert re.findall("`(.*)`", attempt(node, moment).stderr) == ["rillctl connectors rebuild follows"]
+    assert re.findall("`(.*)`", attempt(node, moment).stderr) == ["rillctl connectors rebuild orders"]
 
 
 @pytest.mark.parametrize("mistake", MISTAKES)

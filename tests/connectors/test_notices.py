@@ -67,6 +67,8 @@ def test_a_deletion_that_is_undone_gives_no_notice(connector: Connector, receive
     for _ in range(2):  # the first only creates the stream again
         set_metadata(node, stream, {"$tb": 1})
     assert [line.get("notice") for line in feed(connector)] == [None, "deleted", None]
+    set_metadata(node, stream, {"$tb": 2})  # a truncation is no deletion
+    assert [line.get("notice") for line in feed(connector)] == [None, "deleted", None]
 
 
 def test_a_filter_by_type_gets_the_erasures_of_its_types(connector: Connector, receiver: Receiver) -> None:
