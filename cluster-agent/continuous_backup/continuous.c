@@ -408,6 +408,8 @@ continuous_backup_replica_obstacle(
 	bool has_one;
 
 	mutex_lock(&b->mutex);
+	if (!is_obstacle(f)) /* that task does not run without a catalog */
+		f = &b->failures[BACKUP_SYNC];
 	if ((has_one = !b->status.is_shipper && is_obstacle(f)))
 		snprintf(why, size, "%s",
 		    strlen(f->why) < size

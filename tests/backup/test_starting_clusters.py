@@ -113,6 +113,18 @@ def test_a_purge_names_the_hold_that_a_rolled_back_replica_waits_for(site: Site)
     wait_until(lambda: ctl(await_master(nodes), "purge").returncode == 0, SECONDS, "a purge completes")
 
 
+def test_a_purge_says_that_a_replica_cannot_reach_the_backup(site: Site) -> None:
+    nodes = site.cluster()
+    ship(nodes, 1)
+    replica = next(node for node in nodes if node is not await_master(nodes))
+    replica.stop()
+    replica.settings["backup_url"] = str(site.top / "unmounted/objects")
+    replica.launch()
+    await_serving(replica)
+    done = ctl(await_master(nodes), "purge")
+    assert done.returncode == 75 and f"{replica.base}\tblocked" in done.stdout, done.stdout + done.stderr
+
+
 def test_members_with_events_that_the_backup_lacks_set_their_stores_aside(site: Site) -> None:
     nodes = rolled_back_cluster(site)
     site.bucket.set_reachable(False)
