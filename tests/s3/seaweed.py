@@ -10,6 +10,7 @@ import os
 import pathlib
 import random
 import subprocess
+import tempfile
 import threading
 import time
 import urllib.parse
@@ -21,6 +22,8 @@ from node import SOURCE, free_port, wait_until
 WEED = SOURCE / ".clients/seaweedfs/bin/weed"
 KEY_ID, SECRET = "rill-test", "not/a+real:secret"
 KMS_KEY = "rill-key"
+CURL = ["curl", "-sS", "--fail", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", f"{KEY_ID}:{SECRET}",
+        "-Hx-amz-content-sha256: UNSIGNED-PAYLOAD"]
 
 
 class S3Server:
@@ -41,11 +44,17 @@ class S3Server:
     def call(self, method: str, path: str, body: bytes = b"", *headers: str) -> bytes:
         md5 = base64.b64encode(hashlib.md5(body).digest()).decode()
         return subprocess.run(
-            ["curl", "-sS", "--fail", "--noproxy", "*", "-X", method, "--aws-sigv4", "aws:amz:us-east-1:s3",
-             "--user", f"{KEY_ID}:{SECRET}", "-Hx-amz-content-sha256: UNSIGNED-PAYLOAD",
-             *(f"-H{header}" for header in headers),
+            [*CURL, "-X", method, *(f"-H{header}" for header in headers),
              *(["--data-binary", "@-", f"-HContent-MD5: {md5}", "-HContent-Type: text/xml"] if body else []),
              f"http://127.0.0.1:{self.port}/{path}"], input=body, capture_output=True, check=True).stdout
+
+    def get_all(self, paths: list[str]) -> list[bytes]:
+        with tempfile.TemporaryDirectory() as folder:
+            files = [pathlib.Path(folder, str(n)) for n in range(len(paths))]
+            if paths:
+                subprocess.run([*CURL, "--fail-early", *(word for file, path in zip(files, paths)
+                                                         for word in ("-o", file, f"http://127.0.0.1:{self.port}/{path}"))], check=True)
+            return [file.read_bytes() for file in files]
 
     def stop(self) -> None:
         self.process.kill()
@@ -152,9 +161,9 @@ class S3Bucket(http.server.ThreadingHTTPServer):
         """Old versions too, as KEY~VERSION."""
         listing = ElementTree.fromstring(self.weed.call("GET", f"{self.name}?versions="))
         assert listing.findtext("{*}IsTruncated") == "false"
-        found = {}
+        paths = {}
         for entry in listing.iterfind("{*}Version"):
             key, version = entry.findtext("{*}Key"), entry.findtext("{*}VersionId")
             name = key.removeprefix(f"{self.PREFIX}/") + f"~{version}" * (entry.findtext("{*}IsLatest") != "true")
-            found[name] = self.weed.call("GET", f"{self.name}/{urllib.parse.quote(key)}?versionId={version}")
-        return found
+            paths[name] = f"{self.name}/{urllib.parse.quote(key)}?versionId={version}"
+        return dict(zip(paths, self.weed.get_all(list(paths.values()))))

@@ -56,4 +56,5 @@ def upgrade(run: Run) -> None:
         if member.process:
             run.restart(member)
             run.keep_writing()
+    run.workload.shares_ids = True
     run.master.rillctl("connectors", "rebuild", "payments", f"sql={MODEL}{REMOVALS}")

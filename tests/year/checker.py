@@ -52,7 +52,7 @@ def check_event(history: History, sent: Event, stored: Stored) -> Iterator[str]:
 
 def check_log(history: History, log: list[Stored], safe_until: float = math.inf) -> Iterator[str]:
     """All of $all.  It must have the events that were acknowledged before safe_until, and may have later ones."""
-    sent = {(each.stream, each.id): each for each in history.sent()}
+    sent = {each.key: each for each in history.sent()}
     seen = set()
     for before, each in zip([None, *log], log):
         if before and before.position >= each.position:
@@ -109,9 +109,9 @@ def check_totals(history: History, state: dict) -> Iterator[str]:
 def check_deliveries(history: History, receiver: str, delivered: set[tuple[str, str]]) -> Iterator[str]:
     """At least once, and nothing that the applications have not sent."""
     for each in history.live_orders():
-        if (each.stream, each.id) not in delivered:
+        if each.key not in delivered:
             yield f"{receiver} has not got {name(each)}"
-    for stream, event_id in delivered - {(each.stream, each.id) for each in history.sent()}:
+    for stream, event_id in delivered - {each.key for each in history.sent()}:
         if event_id not in history.given_up:
             yield f"{receiver} has got an event of {stream} that was never sent"
 

@@ -184,7 +184,7 @@ class Deployment(contextlib.ExitStack):
             "tls": {"certificate_file": str(member.folder / "node.crt"), "key_file": str(member.folder / "node.key"),
                     "ca_file": str(self.authority.root)},
             "issuers": [{"name": "corp", "issuer": self.issuer.url, "audience": "rill", "ca_file": str(self.authority.root),
-                         "groups": {role: role for role in ("sales", "hr", "guest")}, "refresh_seconds": 10}],
+                         "groups": {"sales": "sales", "hr": "hr", "guest": "guest", "ops": "$ops"}, "refresh_seconds": 10}],
             "cluster": {"listen": member.listen, "secret_file": str(self.secret), "heartbeat_ms": 500, "priority": priority,
                         "nodes": [{"listen": each.listen, "url": each.url} for each in self.members]}}
 

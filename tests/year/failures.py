@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import shutil
 import signal
 import time
@@ -119,7 +120,7 @@ def accept_loss(run: Run, safe_until: float) -> None:
     log = run.fetch(lambda: run.admin.read(master, "$all"))
     run.require("the restored store", checker.check_log(run.history, log, safe_until))
     stored = {(each.stream, each.id) for each in log}
-    lost = [each for each in run.history.sent() if (each.stream, each.id) not in stored and each.stream not in run.history.deleted]
+    lost = [each for each in run.history.sent() if each.key not in stored and each.stream not in run.history.deleted]
     run.say(f"  {len(lost)} events are given up")
     run.history.give_up(lost)
     for each in run.history.sent():
@@ -154,20 +155,33 @@ def fill_the_small_disk(run: Run) -> None:
 
 
 def flip_a_bit(run: Run) -> None:
-    """In a closed segment.  An erasure and a purge are the next jobs to come by."""
+    """In segments, their stubs, and the cache.  An erasure and a purge are the next jobs to come by."""
     member = choose_member(run)
-    local = [each for each in member.segments() if each.stat().st_size > 32 << 10]
-    if not local:
-        run.keep_writing(100)
-        return flip_a_bit(run)
-    with run.damaging(member), contextlib.suppress(FileNotFoundError), open(run.chance.choice(local), "r+b") as file:
-        file.seek(at := run.chance.randrange(8 << 10, 24 << 10))
-        byte = file.read(1)[0]
-        file.seek(at)
-        file.write(bytes([byte ^ 4]))
-        run.say(f"  at {at} of {os.path.basename(file.name)}")
+    with run.damaging(member):
+        for path in [*run.chance.sample(member.segments(), 3), *list(member.data.glob("cache/*-*"))[:2]]:
+            with contextlib.suppress(FileNotFoundError), open(path, "r+b") as file:  # the node may have just removed it
+                if content := file.read():
+                    at = run.chance.choice([n for n, byte in enumerate(content) if byte])  # or it would often be padding
+                    os.pwrite(file.fileno(), bytes([content[at] ^ 4]), at)
+                    run.say(f"  at {at} of {path.name}")
     erase(run, choose_customer(run))
-    return purge(run)
+    purge(run)
+
+
+def lose_a_page(run: Run) -> None:
+    """Of a table, while the member is down.  The operator does what verify says."""
+    member = choose_member(run)
+    member.stop()
+    with open(member.data / run.chance.choice(["streams.db", "positions.db", "event_ids.db", "indexes.db"]), "r+b") as table:
+        table.seek(4096)
+        table.write(run.chance.randbytes(4096))
+    done = member.attempt("rillctl", "verify")
+    if done.returncode != 65 or not (advice := re.search("`(mv .*?)`", done.stderr)):
+        raise Finding(f"verify ends with {done.returncode}: {done.stdout}{done.stderr}")
+    member.attempt("sh", "-c", advice[1])
+    member.start()
+    run.await_cluster()
+    shutil.rmtree(advice[1].split()[-1])
 
 
 def start_with_a_wrong_clock(run: Run) -> None:
@@ -194,4 +208,4 @@ def start_with_a_wrong_clock(run: Run) -> None:
 
 
 STEPS = [kill_a_process, crash_a_machine, crash_all_machines, crash_during_a_purge, pause_a_machine, cut_a_machine_off, lose_a_disk,
-         lose_all_disks, fill_the_small_disk, flip_a_bit, start_with_a_wrong_clock]
+         lose_all_disks, fill_the_small_disk, flip_a_bit, lose_a_page, start_with_a_wrong_clock]

@@ -29,6 +29,11 @@ class Event:
     acknowledged_at: float | None = None
 
     @property
+    def key(self) -> tuple[str, str]:
+        """An id can be in two streams."""
+        return self.stream, self.id
+
+    @property
     def is_order(self) -> bool:
         return self.stream.startswith("order-")
 
@@ -38,19 +43,19 @@ class History:
 
     def __init__(self) -> None:
         self.lock = threading.Lock()
-        self.events: dict[tuple[str, str], Event] = {}  # by stream and id; also those that wait for their answer
+        self.events: dict[tuple[str, str], Event] = {}  # also those that wait for their answer
         self.erased: set[int] = set()  # customers
         self.without_mail: set[int] = set()  # customers whose events have lost only that field
         self.forgotten: frozenset[int] = frozenset()  # of both, those that no node may show any more
         self.deleted: set[str] = set()
         self.given_up: set[str] = set()  # ids
         self.reset_at = -1  # the position after which the projection has last started over
-        self.unprojected: set[str] = set()  # the ids of the events that were erased or deleted by then
+        self.unprojected: set[tuple[str, str]] = set()  # the events that were erased or deleted by then
         self.findings: list[str] = []  # of the threads
 
     def send(self, events: list[Event]) -> None:
         with self.lock:
-            self.events.update({(each.stream, each.id): each for each in events})
+            self.events.update({each.key: each for each in events})
 
     def sent(self) -> list[Event]:
         with self.lock:
@@ -65,16 +70,16 @@ class History:
                 if each.is_order and each.stream not in self.deleted and each.customer not in self.erased]
 
     def projected(self) -> list[Event]:
-        return [each for each in self.acknowledged() if each.is_order and each.id not in self.unprojected]
+        return [each for each in self.acknowledged() if each.is_order and each.key not in self.unprojected]
 
     def reset_projection(self, position: int) -> None:
         self.reset_at = position
-        self.unprojected = {each.id for each in self.sent() if each.stream in self.deleted or each.customer in self.erased}
+        self.unprojected = {each.key for each in self.sent() if each.stream in self.deleted or each.customer in self.erased}
 
     def give_up(self, events: list[Event]) -> None:
         with self.lock:
             for each in events:
-                del self.events[each.stream, each.id]
+                del self.events[each.key]
                 self.given_up.add(each.id)
 
     def data_of(self, event: Event) -> str | None:

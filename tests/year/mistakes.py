@@ -3,7 +3,6 @@
 import dataclasses
 import json
 import re
-import shutil
 import time
 
 from deployment import Member
@@ -41,6 +40,7 @@ def give_staging_productions_settings(run: Run) -> None:
     done = problem.member.attempt(*problem.command("rillctl backup forget").replace("TIMELINE", timeline).split())
     if done.returncode != 0:  # it asks whether that store is gone for good
         run.follow(dataclasses.replace(problem, advice=done.stderr), "rillctl backup forget")
+    run.check_restore(run.safe_until(run.master))
 
 
 def rehearse_on_a_clone(run: Run) -> None:
@@ -67,12 +67,10 @@ def roll_a_disk_back(run: Run) -> None:
     run.settle()
     erase(run, customer)
     purge(run)
-    with run.workload.without_readers():
-        member.crash()
-        member.wipe()
-        (member.disk / "snapshot").rename(member.data)
-        member.start()
-        run.await_replication()
+    member.crash()
+    member.wipe()
+    (member.disk / "snapshot").rename(member.data)
+    member.start()
     run.settle()
     purge(run)
 
@@ -144,6 +142,31 @@ def change_the_clusters_secret(run: Run) -> None:
             run.keep_writing()
 
 
+def shrink_to_one_node_and_grow(run: Run) -> None:
+    """As docs/cluster-members.md and docs/clusters.md say."""
+    first, *others = run.chance.sample(run.members, 3)
+    with run.quiet():
+        run.await_replication()
+        for member in run.members:
+            member.stop()
+        first.configure({key: value for key, value in first.settings.items() if key != "cluster"})
+        first.start()
+    run.keep_writing(10)
+    first.stop()
+    first.configure(run.deployment.settings_of(first))
+    for member in others:
+        member.wipe()
+    found_cluster(run, first, others)
+
+
+def found_cluster(run: Run, first: Member, others: list[Member]) -> None:
+    """The first has the events."""
+    first.start()
+    run.until(lambda: [] if first.host in first.attempt("rillctl", "cluster").stdout else [f"{first.name} is not listed"], attends=False)
+    for member in others:
+        member.start()
+
+
 def get_one_stream_back(run: Run) -> None:
     stream, master = choose_stream(run), run.master
     moment = run.end_of(master)
@@ -174,15 +197,12 @@ def undo_a_mistake(run: Run) -> None:
     first, *others = run.chance.sample(run.members, 3)
     for member in run.members:
         member.stop()
-        shutil.rmtree(member.data)
+        member.wipe()
     if "projection(s) will start over" in first.rillctl("restore", run.deployment.bucket.url, "--until", moment, with_notices=True):
         run.history.reset_projection(moment)
-    first.start()
-    run.until(lambda: [] if first.host in first.attempt("rillctl", "cluster").stdout else [f"{first.name} is not listed"], attends=False)
-    for member in others:
-        member.start()
+    found_cluster(run, first, others)
     accept_loss(run, safe_until)
 
 
 STEPS = [give_staging_productions_settings, rehearse_on_a_clone, roll_a_disk_back, start_before_the_disk_is_mounted, clean_up_old_files,
-         put_old_files_back, leave_a_setting_out, change_the_clusters_secret, get_one_stream_back, undo_a_mistake]
+         put_old_files_back, leave_a_setting_out, change_the_clusters_secret, shrink_to_one_node_and_grow, get_one_stream_back, undo_a_mistake]

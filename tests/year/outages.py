@@ -1,7 +1,10 @@
 """Steps in which the other side fails: the bucket, PostgreSQL, the webhook's receiver or the issuer.  None restarts a node."""
 
+import os
+import signal
 import urllib.parse
 
+from node import children
 from run import Run
 from routines import choose_customer, erase
 from workload import CUSTOMERS
@@ -57,7 +60,7 @@ def lose_the_receiver_for_a_weekend(run: Run) -> None:
     with run.quiet():
         run.workload.first_customer += CUSTOMERS
         run.until(run.lagging_projection)
-    waiting = [each for each in run.history.live_orders() if (each.stream, each.id) not in run.workload.receiver.delivered]
+    waiting = [each for each in run.history.live_orders() if each.key not in run.workload.receiver.delivered]
     erase(run, waiting[0].customer)
     run.workload.receiver.status = 200
 
@@ -66,6 +69,17 @@ def kill_postgresql(run: Run) -> None:
     run.deployment.postgres.kill()
     run.notice("connector_failing")
     run.deployment.postgres.start()
+
+
+def let_postgresql_hang(run: Run) -> None:
+    pids = [run.deployment.postgres.process.pid, *children(run.deployment.postgres.process.pid)]
+    for pid in pids:
+        os.kill(pid, signal.SIGSTOP)
+    try:
+        run.notice("connector_failing")
+    finally:
+        for pid in pids:
+            os.kill(pid, signal.SIGCONT)
 
 
 def restore_postgresql(run: Run) -> None:
@@ -99,5 +113,5 @@ def lose_the_issuer_for_a_while(run: Run) -> None:
 
 
 STEPS = [lose_the_bucket_for_a_while, put_a_maintenance_page_before_the_bucket, have_an_unreliable_bucket, clean_up_the_bucket,
-         lose_the_receiver_for_a_weekend, kill_postgresql, restore_postgresql, fail_postgresql_over, rename_the_table,
-         lose_the_issuer_for_a_while]
+         lose_the_receiver_for_a_weekend, kill_postgresql, let_postgresql_hang, restore_postgresql, fail_postgresql_over,
+         rename_the_table, lose_the_issuer_for_a_while]

@@ -93,6 +93,7 @@ def purge(run: Run) -> None:
               for member in run.members for file in [member.log, *member.data.rglob("*")] if file.is_file()}
     places |= {f"{key} in the bucket": parts_of_object(data) for key, data in run.deployment.bucket.objects().items()}
     run.require("the files, after a purge", checker.check_residue(run.history, places))
+    run.check_restore(run.safe_until(run.master))
 
 
 def erase_a_customer(run: Run) -> None:
@@ -115,7 +116,10 @@ def delete_and_scavenge(run: Run) -> None:
         stream = choose_stream(run)
         run.master.rillctl("delete", stream, *options)
         run.history.deleted.add(stream)
-    run.chance.choice(run.members).rillctl("scavenge")
+    (member := run.chance.choice(run.members)).rillctl("scavenge")
+    run.await_replication()
+    run.require(f"$all of {member.name}", (f"{checker.name(each)} is not scavenged" for each in run.fetch(lambda: run.admin.read(member, "$all"))
+                                          if each.stream in run.history.deleted and each.has_data))
 
 
 def back_up_to_a_folder(run: Run) -> None:
@@ -142,7 +146,9 @@ def rebuild_the_read_model(run: Run) -> None:
 
 
 def step_down(run: Run) -> None:
-    run.master.rillctl("step-down")
+    (former := run.master).rillctl("step-down")
+    if run.master is former:
+        raise Finding(f"{former.name} has stepped down, and is still master")
 
 
 def rotate_the_issuers_key(run: Run) -> None:
@@ -180,7 +186,7 @@ def have_a_busy_day(run: Run) -> None:
 
 
 def let_the_creator_leave(run: Run) -> None:
-    """An administrator creates the read model again, by a script, and later loses the account."""
+    """An administrator creates the read model again, by a script, and later loses the account or the role."""
     login, master = f"admin{run.chance.getrandbits(32):x}", run.master
     master.attempt("sh", "-c", f"echo secret | rillctl user create {login} --name Administrator --group '$admins'")
     master.rillctl("connectors", "stop", "payments")
@@ -188,7 +194,7 @@ def let_the_creator_leave(run: Run) -> None:
     run.keep_writing()
     create_read_model(run, MODEL + REMOVALS, "env", f"RILL_USER={login}", "RILL_PASSWORD=secret")
     master.rillctl("connectors", "start", "payments")
-    master.rillctl("user", "delete", login)
+    master.rillctl("user", *run.chance.choice([["delete", login], ["set", login, "--group", "guest"]]))
 
 
 def create_read_model(run: Run, sql: str, *prefix: str) -> None:

@@ -13,7 +13,7 @@ import threading
 import time
 import traceback
 import uuid
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 import grpc
 
@@ -127,6 +127,8 @@ class Writer(Application):
             customer, first = self.streams[stream]
             self.batch = [self.make_event(stream, customer, first + n, str(uuid.UUID(int=self.chance.getrandbits(128), version=4)))
                           for n in range(self.chance.randint(1, 6))]
+            if self.workload.shares_ids and self.latest and first == 0:
+                self.batch[0].id = self.latest[-1].id
             self.streams[stream] = customer, first + len(self.batch)
             self.history.send(self.batch)
         if self.batch:
@@ -179,6 +181,7 @@ class Subscriber(Application):
                 if message.HasField("event") and event.data:
                     key = event.stream.name.decode(), event.id.text.decode()
                     assert key not in self.delivered, f"{key} has come twice"
+                    assert self.checkpoint == "start" or event.commit > self.checkpoint, f"{key} has come too late"
                     self.history.inspect("the subscriber", event.data.decode(), forgotten)
                     self.delivered.add(key)
                     self.checkpoint = event.commit
@@ -207,7 +210,7 @@ class Consumer(Application):
 
 
 class Outsider(Application):
-    """With no token, a stranger's, an expired one, or a guest's.  Sales may see orders, but not the payroll."""
+    """With no token, a stranger's, a guest's, or one of $ops.  Sales may see orders, but not the payroll."""
 
     def work(self) -> float:
         event = self.chance.choice(self.workload.recent() or [None])
@@ -220,7 +223,7 @@ class Outsider(Application):
             f"{path_of('$all')}/head/backward/20?index=customers:{event.customer}", f"{path_of('$all')}/head/backward/20?type=paid",
             f"{path_of(event.stream)}/{event.number}", "/problems", "/connectors", f"{GROUP}/parked"])
         token = self.deployment.token
-        who, credential = self.chance.choice([("nobody", ""), ("a stranger", token()), ("a guest", token("guest")),
+        who, credential = self.chance.choice([("nobody", ""), ("a stranger", token()), ("a guest", token("guest")), ("$ops", token("ops")),
                                               ("another audience", token("hr", "sales", aud="other")), ("sales", token("sales"))])
         forgotten, self.member = self.history.forgotten, self.chance.choice(self.deployment.members)
         text = self.client.ask(self.member, "GET", path, headers={
@@ -241,7 +244,8 @@ class Webhook(http.server.BaseHTTPRequestHandler):
         if status == 200 and len(body) == length:
             self.server.history.inspect("the webhook", body.decode(), forgotten)
             if body:
-                self.server.delivered.add((self.headers["esdb-record-stream-id"], self.headers["esdb-record-id"]))
+                self.server.take(self.headers["esdb-record-stream-id"], int(self.headers["esdb-record-stream-revision"]),
+                                 self.headers["esdb-record-id"])
         self.send_response(status)
         self.send_header("Content-Length", "0")
         self.end_headers()
@@ -257,7 +261,15 @@ class Receiver(http.server.ThreadingHTTPServer):
         super().__init__((HOST, 0), Webhook)
         self.history, self.status, self.url = history, 200, f"http://{HOST}:{self.server_port}/orders"
         self.delivered: set[tuple[str, str]] = set()
+        self.highest: dict[str, int] = {}
         threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def take(self, stream: str, number: int, event_id: str) -> None:
+        """An event may come again, but its first time is after those before it."""
+        if (stream, event_id) not in self.delivered and number < self.highest.get(stream, 0):
+            self.history.findings.append(f"the webhook has got {number}@{stream} after {self.highest[stream]}")
+        self.highest[stream] = max(number, self.highest.get(stream, 0))
+        self.delivered.add((stream, event_id))
 
     def handle_error(self, *_: object) -> None:
         """Nodes are killed amid their requests."""
@@ -269,6 +281,7 @@ class Workload:
         self.first_customer = 0  # those before it have left
         self.is_writing = True  # or else writers only finish their batches
         self.sizes = SIZES
+        self.shares_ids = False  # between streams, which the groups of 0.5 cannot tell apart
         self.expects_damage = False  # for which a node answers 500
         self.writers = [HttpWriter(self, seed), GrpcWriter(self, seed)]
         self.subscriber, self.consumer, self.receiver = Subscriber(self, seed), Consumer(self, seed), Receiver(history)
@@ -286,15 +299,6 @@ class Workload:
             each.is_on.clear()
         for each in self.applications:
             each.turn_off()
-
-    @contextlib.contextmanager
-    def without_readers(self) -> Iterator[None]:
-        """A member whose disk was rolled back serves what it has, also erased data, until it hears of the erasure."""
-        readers = [each for each in self.applications if each not in self.writers]
-        for each in readers:
-            each.turn_off()
-        yield
-        self.turn_on()
 
     def start_over(self) -> None:
         """After a loss, while they are off: writers open new streams, and the subscriber builds its data again."""
