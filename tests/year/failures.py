@@ -116,7 +116,7 @@ def lose_all_disks(run: Run) -> None:
 
 def accept_loss(run: Run, safe_until: float) -> None:
     """After a restore, while the applications are off.  The read model may have events that the store has lost."""
-    master = run.master
+    master, run.restores = run.master, run.restores + 1
     log = run.fetch(lambda: run.admin.read(master, "$all"))
     run.require("the restored store", checker.check_log(run.history, log, safe_until))
     stored = {(each.stream, each.id) for each in log}

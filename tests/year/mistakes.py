@@ -151,6 +151,7 @@ def shrink_to_one_node_and_grow(run: Run) -> None:
             member.stop()
         first.configure({key: value for key, value in first.settings.items() if key != "cluster"})
         first.start()
+    run.restores += 1
     run.keep_writing(10)
     first.stop()
     first.configure(run.deployment.settings_of(first))

@@ -123,7 +123,8 @@ def delete_and_scavenge(run: Run) -> None:
 
 
 def back_up_to_a_folder(run: Run) -> None:
-    member, folder = run.chance.choice(run.members), run.deployment.folder / "backup"
+    """A restored store needs a new one."""
+    member, folder = run.chance.choice(run.members), run.deployment.folder / f"backup-{run.restores}"
     began = time.time()
     run.await_replication()
     member.rillctl("backup", folder)

@@ -52,6 +52,7 @@ class Run:
         self.deployment, self.members, self.programs = deployment, deployment.members, programs
         self.chance, self.history = random.Random(seed), History()
         self.workload, self.admin = Workload(deployment, self.history, seed), Client(deployment, seconds=60)
+        self.restores = 0  # a return to a single node counts too
         self.began = time.monotonic()
         self.shown: collections.Counter[str] = collections.Counter()  # the kinds of problem that steps have waited for
         self.log_read: collections.Counter[Member] = collections.Counter()
