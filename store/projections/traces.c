@@ -14,6 +14,7 @@
 #include "store/bdb/tables/streams.h"
 #include "store/events/derived_name.h"
 #include "store/events/link_format.h"
+#include "store/events/name.h"
 #include "store/events/page.h"
 #include "store/process/transaction.h"
 #include "store/projections/projection.h"
@@ -170,8 +171,8 @@ read_origin(struct json_value metadata, struct buf *feed, int64_t *place)
 	} else {
 		buf_add_slice(feed, name);
 	}
-	return !buf_failed(feed) && v.kind == JSON_KIND_NUMBER &&
-	       json_int(v.text, place) && *place >= 0;
+	return v.kind == JSON_KIND_NUMBER && json_int(v.text, place) &&
+	       *place >= 0;
 }
 
 /*
@@ -185,11 +186,13 @@ check_origin(struct txn *tx, struct traces *t, struct json_value metadata,
 	struct buf feed = {.limit = STREAM_MAX_META_NAME};
 	struct source s = {.who = identity_server(), .follows_links = true};
 	const struct entry *found;
+	const char *why;
 	int64_t place;
 	enum err e = ERR_NO_EVENT;
 
 	page_reset(t->origin);
-	if (read_origin(metadata, &feed, &place)) {
+	if (read_origin(metadata, &feed, &place) && !buf_failed(&feed) &&
+	    name_check(buf_slice(&feed), &why)) {
 		s.name = buf_slice(&feed);
 		if ((e = source_open(tx, &s)) == ERR_OK)
 			e = source_event(tx, &s, place, t->origin);
