@@ -69,7 +69,7 @@ class Client:
 
     def get(self, member: Member, path: str) -> dict:
         reply = self.ask(member, "GET", path)
-        if reply.status != 200:
+        if reply.status != 200 or not reply.text:  # a projection that was just reset has no state yet
             raise NoAnswer(f"{member.name}: {path}: {reply.status} {reply.text[:300]}")
         return reply.json()
 
