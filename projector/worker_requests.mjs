@@ -94,7 +94,7 @@ async function serve(node, socket, running, wake) {
   let keepalive;
   try {
     const text = await readLine(socket);
-    if (text === "") return; // a check that the projector runs
+    if (text === "") return void socket.destroy(); // a check that the projector runs
     keepalive = setInterval(() => socket.write(" "), KEEPALIVE_MS);
     const request = JSON.parse(text);
     if (Object.keys(request).length === 0) return void socket.end("{}"); // a check that it responds
