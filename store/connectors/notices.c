@@ -98,7 +98,11 @@ check_is_new(struct txn *tx, struct slice name, int64_t number)
 	return was_deleted ? ERR_NO_EVENT : ERR_OK;
 }
 
-/* The least $tb of the metadata that follows this number, or of some of it. */
+/*
+ * The least $tb of the metadata that follows this number, or of some of it.
+ * Metadata that is written to a deleted stream shows nothing, whatever it says:
+ * the same commit recreates the stream.
+ */
 static enum err
 find_least_truncation(
     struct txn *tx, struct slice name, int64_t number, int64_t *least)
@@ -109,6 +113,7 @@ find_least_truncation(
 	struct stream_record r;
 	struct settings s;
 	struct event ev;
+	bool is_valid, was_deleted = true;
 	int64_t n;
 	enum err e = tbl_streams_get(tx, name_meta(meta, name), &r);
 
@@ -116,9 +121,12 @@ find_least_truncation(
 	     e == ERR_OK && n <= MIN(r.last, number + MAX_LATER_METADATA);
 	     n++) {
 		ev = (struct event){.number = n};
-		if ((e = tbl_events_get(tx, page, r.id, &ev)) == ERR_OK &&
-		    settings_read(&s, &ev, &fault))
+		is_valid =
+		    (e = tbl_events_get(tx, page, r.id, &ev)) == ERR_OK &&
+		    settings_read(&s, &ev, &fault);
+		if (is_valid && !was_deleted)
 			*least = MIN(*least, s.truncate_before);
+		was_deleted = is_valid && settings_soft_deleted(&s);
 		page_reset(page);
 	}
 	page_free(&page);

@@ -7,7 +7,7 @@ import pytest
 
 from connectors import FILTER, Connector, Receiver
 from erasing import erase, lines
-from events import ADMIN, event, fill, path, set_metadata, started, write
+from events import ADMIN, event, fill, new_id, path, set_metadata, started, write
 from node import Node, rillctl, wait_until
 from projections import as_projector
 
@@ -69,6 +69,17 @@ def test_a_deletion_that_is_undone_gives_no_notice(connector: Connector, receive
     assert [line.get("notice") for line in feed(connector)] == [None, "deleted", None]
     set_metadata(node, stream, {"$tb": 2})  # a truncation is no deletion
     assert [line.get("notice") for line in feed(connector)] == [None, "deleted", None]
+
+
+@pytest.mark.parametrize("query", ["", "?rules=kurrentdb"])
+def test_metadata_that_only_recreates_a_stream_undoes_no_deletion(connector: Connector, receiver: Receiver, query: str) -> None:
+    node, stream = connector.node, f"{connector.id}-a"
+    connector.create(receiver.settings)
+    fill(node, stream, 1)
+    delete(node, stream)
+    assert node.request("POST", path(stream, "metadata") + query, '{"owner": "ann"}', {
+        **ADMIN, "Content-Type": "application/json", "ES-EventId": new_id()}).status == 201
+    assert [line.get("notice") for line in feed(connector)] == [None, "deleted"]
 
 
 def test_a_filter_by_type_gets_the_erasures_of_its_types(connector: Connector, receiver: Receiver) -> None:
