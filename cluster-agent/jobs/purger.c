@@ -592,8 +592,7 @@ sweep_scratch(struct purger *p, int64_t request, int64_t wait_ms)
 	return !stays;
 }
 
-/* Whether the backup has done this node's part.  If it cannot, that is the
- * obstacle. */
+/* Whether the backup has done its part here.  If it cannot, note why. */
 static bool
 check_journal(struct purger *p)
 {

@@ -178,8 +178,7 @@ show_copied(void *arg, uint64_t events)
 	ctl_progress_show(&c->progress, events, c->saved.facts.events, events);
 }
 
-/* A connector_each_f.  A model may have followed the deletion, or been filled
- * since. */
+/* A connector_each_f.  A model may have been filled after the deletion. */
 static enum err
 print_if_affected(void *stream, struct connector *connector)
 {

@@ -242,8 +242,7 @@ drop_from_cache(const struct segment_parts *p, const struct offloaded_block *b)
 	return may_retry;
 }
 
-/* As segment_parts_read_block(), for a stub.  The cache's files can be damaged
- * too. */
+/* As segment_parts_read_block(), for a stub.  The cache can be damaged too. */
 static enum err
 read_offloaded(const struct segment_parts *p, const struct segment_block *block,
     struct buf *packed)
