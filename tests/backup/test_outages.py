@@ -147,7 +147,8 @@ def test_the_segments_that_a_command_finds_damaged_are_replaced(site: Site, comm
             file.seek(9000)
             file.write(bytes(100))
     assert ctl(node, command, *[site.top / "folder"] * (command == "backup")).returncode == 65
-    wait_until(lambda: node.output.count("replaced the damaged") == 2, SECONDS, "both are replaced")
+    for damaged in segments(node)[:2]:
+        await_log(node, f"replaced the damaged {damaged.name}")
     succeeded(ctl(node, "verify"))
 
 
