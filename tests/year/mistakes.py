@@ -147,10 +147,34 @@ def shrink_to_one_node_and_grow(run: Run) -> None:
     first, *others = run.chance.sample(run.members, 3)
     with run.quiet():
         run.await_replication()
-        for member in run.members:
+        for member in [*others, first]:
             member.stop()
-        first.configure({key: value for key, value in first.settings.items() if key != "cluster"})
-        first.start()
+        start_alone(first)
+    grow(run, first, others)
+
+
+def shrink_to_the_node_that_stopped_first(run: Run) -> None:
+    """The others have acknowledged more events since, and only the backup still has them."""
+    first, *others = run.chance.sample(run.members, 3)
+    first.stop()
+    run.keep_writing()
+    with run.quiet():
+        run.await_backup()
+        for member in others:
+            member.stop()
+        start_alone(first)
+        run.until(lambda: [] if any("catch-up" in each.advice for each in run.problems()) else ["catch-up is not advised"], attends=False)
+        run.follow(run.notice("not_serving"), "rillctl backup catch-up")
+    grow(run, first, others)
+
+
+def start_alone(member: Member) -> None:
+    member.configure({key: value for key, value in member.settings.items() if key != "cluster"})
+    member.start()
+
+
+def grow(run: Run, first: Member, others: list[Member]) -> None:
+    """The first runs alone, and takes appends for a while."""
     run.restores += 1
     run.keep_writing(10)
     first.stop()
@@ -206,4 +230,5 @@ def undo_a_mistake(run: Run) -> None:
 
 
 STEPS = [give_staging_productions_settings, rehearse_on_a_clone, roll_a_disk_back, start_before_the_disk_is_mounted, clean_up_old_files,
-         put_old_files_back, leave_a_setting_out, change_the_clusters_secret, shrink_to_one_node_and_grow, get_one_stream_back, undo_a_mistake]
+         put_old_files_back, leave_a_setting_out, change_the_clusters_secret, shrink_to_one_node_and_grow, shrink_to_the_node_that_stopped_first,
+         get_one_stream_back, undo_a_mistake]
