@@ -13,6 +13,7 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/derived_name.h"
+#include "store/events/filter.h"
 #include "store/events/link_format.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
@@ -151,8 +152,7 @@ names_cause(const struct traces *t, struct json_value metadata, struct guid *id)
 	       is_cause(t, *id);
 }
 
-/* Where one of Rill's projections has read the cause.  False: it does not say.
- */
+/* Where Rill's projection has read the cause.  False: it does not say. */
 static bool
 read_origin(struct json_value metadata, struct buf *feed, int64_t *place)
 {
@@ -183,8 +183,11 @@ static enum err
 check_origin(struct txn *tx, struct traces *t, struct json_value metadata,
     const struct guid *id, bool *is_copy)
 {
+	static const struct filter also_deleted = {.shows_hidden = true};
 	struct buf feed = {.limit = STREAM_MAX_META_NAME};
-	struct source s = {.who = identity_server(), .follows_links = true};
+	struct source s = {.who = identity_server(),
+	    .filter = &also_deleted,
+	    .follows_links = true};
 	const struct entry *found;
 	const char *why;
 	int64_t place;

@@ -8,7 +8,7 @@ import pytest
 import groups
 from erasing import ERASED, erase, lines
 from events import (ADMIN, ATOM, BYTES, EVENT, JSON, event, fill, get, link, new_id, new_name,
-                    path, stored_ids, write)
+                    path, set_metadata, stored_ids, write)
 from node import START_SECONDS, wait_until
 from projections import COUNT, await_state, command, data_of, make
 from sse import Feed
@@ -162,13 +162,22 @@ def test_the_answer_lists_copies_and_their_copies_until_they_are_erased(projecti
     assert erase(projecting, stream=stream, number=1)["copies"] == []
 
 
+HIDINGS = {"shown": lambda node, stream: None,
+           "truncated": lambda node, stream: set_metadata(node, stream, {"$tb": 1}),
+           "deleted": lambda node, stream: node.request("DELETE", path(stream), headers=ADMIN),
+           "tombstoned": lambda node, stream: node.request("DELETE", path(stream), headers=ADMIN | {"ES-HardDelete": "true"})}
+
+
+@pytest.mark.parametrize("other", HIDINGS)
 @pytest.mark.parametrize("source", ["fromCategory('{0}')", "fromStreams('{0}-ann', '{0}-bob')", "fromStream('$et-{0}')", "fromAll()"])
-def test_the_copy_of_another_event_with_the_same_id_stays(projecting, source: str) -> None:
+def test_the_copy_of_another_event_with_the_same_id_stays(projecting, source: str, other: str) -> None:
     category, target, shared = new_id()[:8], new_name(), new_id()
     for name in "ann", "bob":
         write(projecting, f"{category}-{name}", [event({"name": name}, category) | {"eventId": shared}])
     make(projecting, new_name(), source.format(category) + f".when({{'{category}'(s, e) {{ emit('{target}', 'seen', e.data) }} }})", emit="yes")
     wait_until(lambda: len(lines(projecting, target)) == 2, START_SECONDS, "it has emitted both")
+    HIDINGS[other](projecting, f"{category}-bob")
+    assert (get(projecting, path(f"{category}-bob", 0)).status == 200) == (other == "shown")
     erase(projecting, stream=f"{category}-ann", includingCopies=True)
     assert [line["data"] for line in lines(projecting, target)] == ["", {"name": "bob"}]
 

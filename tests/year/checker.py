@@ -88,13 +88,15 @@ def check_receipts(history: History, log: list[Stored]) -> Iterator[str]:
     for each in log:
         if each.stream.startswith("receipt-") and each.position > history.reset_at:
             receipts[each.stream.replace("receipt-", "order-")].append(each)
+    erased_ids = {each.id for each in history.sent() if history.data_of(each) != each.data}
     for order in history.projected():
         if not receipts[order.stream]:
             yield f"{name(order)} has no receipt"
             continue
         receipt = receipts[order.stream].pop(0)
-        # Only an erasure may leave it without data.
-        if receipt.data["of"] != order.id if receipt.has_data else history.data_of(order) == order.data:
+        # Once an order is scavenged, only its id says whose receipt this is: see docs/erasure.md.
+        may_be_erased = order.id in erased_ids if order.stream in history.deleted else history.data_of(order) != order.data
+        if receipt.data["of"] != order.id if receipt.has_data else not may_be_erased:
             yield f"{name(receipt)} is not the receipt of {name(order)}"
     for receipt in itertools.chain(*receipts.values()):
         yield f"{name(receipt)} is the receipt of nothing"
