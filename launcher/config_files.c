@@ -98,7 +98,8 @@ config_files_read(struct plan *p)
 	json_t *given;
 
 	if (p->named_data != NULL)
-		console_die("%s names the data folder, so leave out %s",
+		console_die("%s names the data folder, so set \"data\" in a "
+			    "copy of that file, or leave out %s",
 		    p->given_config, p->named_data);
 	conf = read_or_die(p->given_config);
 	given = json_loads(

@@ -233,6 +233,12 @@ def test_the_agent_does_so_too(rill, place, user):
         assert f"{cure} {place}/{folder}`" in done.stderr
 
 
+def test_a_folder_beside_a_configuration_is_refused_with_both_remedies(rill, place) -> None:
+    (place / "rill.json").write_text(f'{{"data": "{place}/production"}}')
+    done = subprocess.run([rill, "--config", "rill.json", "staging"], cwd=place, capture_output=True, text=True, check=False, timeout=START_SECONDS)
+    assert done.returncode != 0 and 'set "data" in a copy of that file, or leave out staging' in done.stderr
+
+
 def test_it_tells_the_version_that_a_node_has(rill, node):
     said = subprocess.run([rill, "--version"], capture_output=True, text=True,
                           check=True).stdout
