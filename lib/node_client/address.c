@@ -368,7 +368,7 @@ ctl_address_advise(const struct ctl_address *a, const char *fmt, ...)
 	fprintf(stderr, "  rillctl %s ", advised_command);
 	if (!buf_failed(&typed))
 		ctl_text_print(stderr, buf_slice(&typed));
-	fputc('\n', stderr);
+	fputs("\n  (add any other options that you gave)\n", stderr);
 	buf_fini(&typed);
 	free(why);
 }

@@ -55,6 +55,11 @@ def test_what_it_is_told_to_type_works(rehearse, tmp_path, server, has_tls, type
         assert "events would be written" in rehearse(better.format(node))[0]
 
 
+def test_the_advice_says_that_it_lacks_the_other_options(rehearse) -> None:
+    with Kurrent() as old:
+        assert "?tls=false'\n  (add any other options that you gave)\n" in rehearse(f"esdb://admin@{old.node} --closed", 69)[0]
+
+
 def test_both_ways_around_an_unknown_certificate_work(rehearse, tmp_path):
     with Kurrent(certificate=tmp_path / "ca.crt") as old:
         said, ways = rehearse(f"kurrentdb://admin@{old.node}", 69)
