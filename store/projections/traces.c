@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "lib/alloc.h"
 #include "lib/array_size.h"
@@ -24,9 +25,9 @@
 
 #define ROWS 512 /* in one snapshot */
 
-/* Of the set of causes, which has two keys for each: a power of two. */
+/* Of the set of causes, which has up to three keys for each: a power of two. */
 #define SLOTS (1u << 19)
-_Static_assert(SLOTS >= 4 * TRACES_MAX_CAUSES, "the set is at most half full");
+_Static_assert(SLOTS >= 5 * TRACES_MAX_CAUSES, "the set is at most 60% full");
 
 /* A tbl_streams_each_f.  The record of a deleted projection's stream stays. */
 static enum err
@@ -58,6 +59,7 @@ traces_init(struct traces *t, struct store *st)
 
 	*t = (struct traces){.store = st,
 	    .next = UINT64_MAX,
+	    .first_spared = UINT64_MAX,
 	    .page = page_new(),
 	    .origin = page_new(),
 	    .max_copies = TRACES_MAX_COPIES,
@@ -175,39 +177,86 @@ read_origin(struct json_value metadata, struct buf *feed, int64_t *place)
 	       *place >= 0;
 }
 
-/*
- * An id can be in several streams.  A copy is spared only if its origin leads
- * to another event with that id: an import may have moved the places.
- */
-static enum err
-check_origin(struct txn *tx, struct traces *t, struct json_value metadata,
-    const struct guid *id, bool *is_copy)
+enum origin {
+	ORIGIN_UNNAMED,
+	ORIGIN_CAUSE,
+	ORIGIN_SAME_ID, /* another event with the cause's id */
+	ORIGIN_MISSING, /* scavenged, or an import has renumbered the feed */
+	ORIGIN_OTHER_ID /* an import has renumbered the feed */
+};
+
+static enum origin
+classify_origin(
+    const struct traces *t, const struct entry *found, const struct guid *id)
 {
-	static const struct filter also_deleted = {.shows_hidden = true};
+	if (found->link == LINK_BROKEN)
+		return ORIGIN_MISSING;
+	if (guid_cmp(&entry_subject(found)->id, id) != 0)
+		return ORIGIN_OTHER_ID;
+	return traces_has(
+		   t, entry_subject_stream(found), entry_subject(found)->number)
+		   ? ORIGIN_CAUSE
+		   : ORIGIN_SAME_ID;
+}
+
+static enum err
+find_origin(struct txn *tx, struct traces *t, struct json_value metadata,
+    const struct guid *id, enum origin *origin)
+{
+	static const struct filter also_hidden = {.shows_hidden = true};
 	struct buf feed = {.limit = STREAM_MAX_META_NAME};
 	struct source s = {.who = identity_server(),
-	    .filter = &also_deleted,
+	    .filter = &also_hidden,
 	    .follows_links = true};
-	const struct entry *found;
 	const char *why;
 	int64_t place;
-	enum err e = ERR_NO_EVENT;
+	enum err e = ERR_OK;
 
+	*origin = ORIGIN_UNNAMED;
 	page_reset(t->origin);
 	if (read_origin(metadata, &feed, &place) && !buf_failed(&feed) &&
 	    name_check(buf_slice(&feed), &why)) {
 		s.name = buf_slice(&feed);
 		if ((e = source_open(tx, &s)) == ERR_OK)
 			e = source_event(tx, &s, place, t->origin);
-	}
-	if (e == ERR_OK) {
-		found = page_entry(t->origin, 0);
-		*is_copy = guid_cmp(&entry_subject(found)->id, id) != 0 ||
-			   traces_has(t, entry_subject_stream(found),
-			       entry_subject(found)->number);
+		*origin = e == ERR_OK
+			      ? classify_origin(t, page_entry(t->origin, 0), id)
+			      : ORIGIN_MISSING;
 	}
 	buf_fini(&feed);
 	return e == ERR_DEADLOCK || e == ERR_RECOVERY ? e : ERR_OK;
+}
+
+/* What stands for the doubt about all origins of the copies of this id. */
+static struct guid
+doubt_key(const struct guid *id)
+{
+	struct guid key;
+
+	guid_from_name(&key, slice(id->b, sizeof(id->b)));
+	return key;
+}
+
+/*
+ * An id can be in several streams, and the others' copies are spared.  But a
+ * renumbered origin can lead from the cause's copy to such an event.  So a sign
+ * of that ends the sparing, and what was spared is looked at again.
+ */
+static bool
+spare_copy(struct traces *t, enum origin origin, const struct guid *id,
+    uint64_t position)
+{
+	if (origin == ORIGIN_UNNAMED || origin == ORIGIN_CAUSE ||
+	    t->is_renumbered || is_cause(t, doubt_key(id)))
+		return false;
+	if (origin == ORIGIN_SAME_ID) {
+		t->first_spared = MIN(t->first_spared, position);
+		return true;
+	}
+	t->is_renumbered = origin == ORIGIN_OTHER_ID;
+	add_cause(t, doubt_key(id));
+	t->has_new_doubt = true;
+	return false;
 }
 
 bool
@@ -260,6 +309,7 @@ inspect_event(struct txn *tx, struct traces *t, const struct all_row *row)
 	struct json_value metadata = {.kind = JSON_KIND_NULL};
 	struct slice target;
 	struct guid cause;
+	enum origin origin = ORIGIN_UNNAMED;
 	int64_t number;
 	bool is_link, is_copy;
 	enum err err = tbl_events_get(tx, t->page, row->stream_id, &e.event);
@@ -273,8 +323,9 @@ inspect_event(struct txn *tx, struct traces *t, const struct all_row *row)
 		  !(is_link && is_only_provenance(metadata)) &&
 		  !is_cause(t, e.event.id);
 	if (is_copy &&
-	    (err = check_origin(tx, t, metadata, &cause, &is_copy)) != ERR_OK)
+	    (err = find_origin(tx, t, metadata, &cause, &origin)) != ERR_OK)
 		return err;
+	is_copy = is_copy && !spare_copy(t, origin, &cause, row->position);
 	if (!is_copy && !(is_link && is_cause(t, link_key(target, number))))
 		return ERR_OK;
 	e.stream.p = name;
@@ -322,7 +373,13 @@ traces_search(struct traces *t)
 {
 	enum err e = transaction_read_end(t->store, &t->end);
 
-	while (e == ERR_OK && may_proceed(t))
+	while (e == ERR_OK && may_proceed(t)) {
 		e = transaction_read(t->store, scan_events, t);
+		if (t->has_new_doubt) {
+			t->next = MIN(t->next, t->first_spared);
+			t->first_spared = UINT64_MAX;
+			t->has_new_doubt = false;
+		}
+	}
 	t->has_more = t->has_more || e != ERR_OK || t->next < t->end;
 }

@@ -48,6 +48,8 @@ struct traces {
 	size_t ncauses;
 	uint64_t next, end; /* positions that are left to read */
 	uint64_t read, bytes;
+	uint64_t first_spared; /* of the copies of other events with such ids */
+	bool is_renumbered, has_new_doubt; /* see spare_copy() */
 	struct page *page, *origin;
 };
 

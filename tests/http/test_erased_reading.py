@@ -182,6 +182,21 @@ def test_the_copy_of_another_event_with_the_same_id_stays(projecting, source: st
     assert [line["data"] for line in lines(projecting, target)] == ["", {"name": "bob"}]
 
 
+@pytest.mark.parametrize("later_events", [0, 1], ids=["to nothing", "to another id"])
+def test_a_copy_is_erased_though_its_origin_has_moved_to_an_event_with_the_same_id(projecting, later_events: int) -> None:
+    """As after an import, which closes the gaps in a category's numbers.  The other copy's origin shows it."""
+    category, target, shared = new_id()[:8], new_name(), new_id()
+    for name in "ann", "bob":
+        write(projecting, f"{category}-{name}", [event({"name": name}, event_id=shared)])
+    for _ in range(later_events):
+        fill(projecting, f"{category}-eve", 1)
+    write(projecting, target, [event({"name": name}, metadata={"$s": {f"$ce-{category}": number}, "$causedBy": shared, "$projection": "p"})
+                               for number, name in [(1, "ann"), (2, "bob")]])
+    make(projecting, new_name(), f"fromStream('{target}')" + COUNT)  # a store without any has no copies
+    erase(projecting, stream=f"{category}-ann", includingCopies=True)
+    assert lines(projecting, target)[0]["data"] == ""
+
+
 def test_the_answer_says_when_there_are_more_copies(projecting):
     stream = personal(projecting)
     copying(projecting, f"fromStream('{stream}')",
