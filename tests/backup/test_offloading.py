@@ -62,8 +62,9 @@ def test_mending_a_damaged_stub_keeps_its_events(site: Site) -> None:
     succeeded(ctl(node, "verify"))
 
 
+@pytest.mark.parametrize("command", ["verify", "backup"])
 @pytest.mark.parametrize("keeps_size", [True, False], ids=["overwritten", "cut short"])
-def test_damaged_files_of_the_cache_are_fetched_again(site: Site, keeps_size: bool) -> None:
+def test_damaged_files_of_the_cache_are_fetched_again(site: Site, keeps_size: bool, command: str) -> None:
     node = site.shipper(local_segments_mb=1)
     write_history(node)
     restart(node)
@@ -72,7 +73,7 @@ def test_damaged_files_of_the_cache_are_fetched_again(site: Site, keeps_size: bo
     assert cached
     for file in cached:
         file.write_bytes(bytes(file.stat().st_size if keeps_size else 10))
-    succeeded(ctl(node, "verify"))
+    succeeded(ctl(node, command, *[site.top / "folder"] * (command == "backup")))
 
 
 def test_only_readers_of_old_events_need_the_bucket(site: Site) -> None:

@@ -571,3 +571,17 @@ segment_stub_expand(const char *dir, const struct segment_stub *s,
 	free(bytes);
 	return e;
 }
+
+void
+segment_stub_drop_cached(const char *dir, const struct segment_stub *s)
+{
+	struct chunk_part part = {0};
+	uint64_t at;
+
+	memcpy(part.blob, s->blob, sizeof(s->blob));
+	for (at = 0; at < s->file_bytes; at += CHUNK_BYTES) {
+		part.index = at / CHUNK_BYTES;
+		part.bytes = (uint32_t)MIN(CHUNK_BYTES, s->file_bytes - at);
+		chunk_cache_drop(dir, &part);
+	}
+}

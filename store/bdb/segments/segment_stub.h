@@ -112,4 +112,7 @@ void segment_stub_read_ahead(
 enum err segment_stub_expand(const char *dir, const struct segment_stub *,
     files_step_f *step, void *arg);
 
+/* Remove what that reads from the cache, so that it is fetched again. */
+void segment_stub_drop_cached(const char *dir, const struct segment_stub *);
+
 #endif

@@ -740,7 +740,8 @@ report_damage(const struct work *w)
 			b->on_damage(b->arg, json_string_value(sentence));
 	snprintf(b->why, sizeof(b->why),
 	    "The store has %zu damaged segment(s), and the backup has all that "
-	    "can still be read. " NEXT_STEP "%s%s%s",
+	    "can still be read. Unless the node mends them within minutes, "
+	    "stop it and run `rillctl repair`.%s%s%s",
 	    json_object_size(w->next.damaged), b->has_kept ? " Note: " : "",
 	    b->has_kept ? kept : "", b->has_kept ? "." : "");
 	free(kept);

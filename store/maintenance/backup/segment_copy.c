@@ -238,9 +238,8 @@ write_expanded(void *arg, const void *bytes, size_t n)
 	return t->write_error == 0 && count_copied(t, bytes, n);
 }
 
-/* A backup must not depend on the bucket. */
 static enum err
-copy_offloaded(struct segment_transfer *t, const struct segment_stub *stub,
+expand_and_check(struct segment_transfer *t, const struct segment_stub *stub,
     struct manifest *next)
 {
 	const struct segment_check how = {
@@ -265,6 +264,24 @@ copy_offloaded(struct segment_transfer *t, const struct segment_stub *stub,
 		e = segment_file_check(folder, &t->segment, &how);
 	free(folder);
 	return explain_check(t, e);
+}
+
+/* A backup must not depend on the bucket.  Damage may be only the cache's. */
+static enum err
+copy_offloaded(struct segment_transfer *t, const struct segment_stub *stub,
+    struct manifest *next)
+{
+	const uint64_t copied = t->b->bytes;
+	const enum err e = expand_and_check(t, stub, next);
+
+	if ((e != ERR_CORRUPT && e != ERR_IO) || t->write_error != 0)
+		return e;
+	segment_stub_drop_cached(t->b->data, stub);
+	free(t->damage);
+	t->damage = NULL;
+	t->b->why[0] = '\0';
+	t->b->bytes = copied;
+	return expand_and_check(t, stub, next);
 }
 
 static enum err
