@@ -226,7 +226,7 @@ print_notices(struct command *c)
 		    "subscribers and connectors get the copies as new "
 		    "events, and links to the originals do not lead "
 		    "to them");
-	if (r->sets_metadata && !r->are_copies &&
+	if (r->sets_metadata && r->copied < f->events &&
 	    connector_list(r->store, CONNECTOR_DEFINITIONS, print_if_affected,
 		&r->target) != ERR_OK)
 		ctl_text_fail(0, "the connectors cannot be read; rebuild the "

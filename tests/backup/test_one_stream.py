@@ -85,7 +85,8 @@ def test_hidden_events_come_back_as_they_were(site: Site, mistake: str) -> None:
     assert read(node, ORDER) == before
 
 
-def test_it_names_the_read_models_of_the_stream(site: Site) -> None:
+@pytest.mark.parametrize("are_copies", [False, True], ids=["originals", "copies"])
+def test_it_names_the_read_models_of_the_stream(site: Site, are_copies: bool) -> None:
     node = site.shipper(connector=True)
     for name, prefix in ("orders", "order-"), ("carts", "cart-"):
         Connector(node, name).create({"instanceTypeName": "sql-sink", "connectionString": f"postgresql://127.0.0.1:{free_port()}/shop",
@@ -93,6 +94,10 @@ def test_it_names_the_read_models_of_the_stream(site: Site) -> None:
     moment = write(node, ORDER, 1)
     await_shipped(node)
     delete(node, ORDER)
+    if are_copies:
+        scavenge(node)
+        assert "rebuild" not in attempt(node, moment).stderr  # the models get them as new events
+        delete(node, ORDER)
     assert re.findall("`(.*)`", attempt(node, moment).stderr) == ["rillctl connectors rebuild orders"]
 
 
