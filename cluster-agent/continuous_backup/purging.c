@@ -37,6 +37,9 @@ drop_journal(struct uploader *u, bool *is_done)
 	if (!u->ships && u->purge_sequence > 0) {
 		clock_sleep_ms(REPLICA_POLL_MS);
 		e = batch_get_newest(u->repository, u->state.timeline, &head);
+		/* If the backup is gone, reading its catalog tells why. */
+		if (e == ERR_OK && head.number == 0)
+			u->sync_ms = 0;
 	}
 	if (!(*is_done =
 		    e == ERR_OK && head.last.sequence >= u->purge_sequence))

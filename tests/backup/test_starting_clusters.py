@@ -125,6 +125,22 @@ def test_a_purge_says_that_a_replica_cannot_reach_the_backup(site: Site) -> None
     assert done.returncode == 75 and f"{replica.base}\tblocked" in done.stdout, done.stdout + done.stderr
 
 
+def test_a_purge_says_that_a_running_replica_has_lost_the_backups_volume(site: Site) -> None:
+    nodes = site.cluster()
+    ship(nodes, 1)
+    replica, volume = next(node for node in nodes if node is not await_master(nodes)), site.top / "volume"
+    volume.symlink_to(site.bucket.folder)
+    replica.stop()
+    replica.settings["backup_url"] = str(volume)
+    replica.launch()
+    await_serving(replica)
+    succeeded(ctl(await_master(nodes), "purge"))  # so it has read the catalog
+    volume.unlink()
+    volume.mkdir()
+    done = ctl(await_master(nodes), "purge")
+    assert done.returncode == 75 and f"{replica.base}\tblocked" in done.stdout, done.stdout + done.stderr
+
+
 def test_members_with_events_that_the_backup_lacks_set_their_stores_aside(site: Site) -> None:
     nodes = rolled_back_cluster(site)
     site.bucket.set_reachable(False)
