@@ -295,6 +295,10 @@ check_suspect(struct segment_checker *c)
 {
 	uint64_t position, end;
 
+	if (block_reader_take_overflow(c->env)) { /* a round finds the rest */
+		c->position = 0;
+		c->round_ms = clock_mono_ms();
+	}
 	if (!block_reader_take_failure(c->env, &position))
 		return;
 	if (find_damaged(c, position) == NULL)

@@ -29,6 +29,7 @@ struct env_shared {
 	_Alignas(64) struct journal_end journal;
 	_Alignas(64) struct table_changes changes;
 	_Atomic uint64_t found_damage[ENV_DAMAGE_SLOTS]; /* as failed_read */
+	atomic_bool has_more_damage;                     /* than fitted there */
 };
 #define ENV_SHARED_BYTES 4096
 

@@ -152,6 +152,18 @@ def test_the_segments_that_a_command_finds_damaged_are_replaced(site: Site, comm
     succeeded(ctl(node, "verify"))
 
 
+def test_more_damaged_segments_than_can_wait_are_replaced_too(site: Site) -> None:
+    node = site.shipper()
+    while len(segments(node)) < 71:
+        fill(node, "old", 100)
+    wait_until(lambda: len(site.catalog()["segments"]) >= 70, SECONDS, "they are uploaded")
+    lost = segments(node)[1:70]  # the first has the account
+    for file in lost:
+        file.unlink()
+    assert ctl(node, "verify").returncode == 65
+    wait_until(lambda: all(file.exists() for file in lost), SECONDS, "all are back")
+
+
 def test_a_damaged_segment_is_replaced_from_the_backup(site: Site) -> None:
     node = site.shipper()
     fill(node, "old", 100)

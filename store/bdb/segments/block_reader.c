@@ -57,7 +57,20 @@ block_reader_put_failure(struct env *env, uint64_t position)
 		    found == position + 1)
 			break;
 	}
+	if (i == ENV_DAMAGE_SLOTS)
+		atomic_store(&env->shared->has_more_damage, true);
 	env_unpin(env);
+}
+
+bool
+block_reader_take_overflow(struct env *env)
+{
+	bool has_more;
+
+	env_pin(env);
+	has_more = atomic_exchange(&env->shared->has_more_damage, false);
+	env_unpin(env);
+	return has_more;
 }
 
 bool

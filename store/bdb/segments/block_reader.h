@@ -60,6 +60,9 @@ bool block_reader_take_failure(struct env *, uint64_t *position);
 /* Note one for whoever has found damage by other means.  Up to 64 can wait. */
 void block_reader_put_failure(struct env *, uint64_t position);
 
+/* Get and forget whether more were put than could wait. */
+bool block_reader_take_overflow(struct env *);
+
 /*
  * Replace the candidates' ranges by those of the segment, open or closed, that
  * has the position before segment->end; they may reach beyond that.
