@@ -44,8 +44,9 @@ static const struct kind_row {
 	"If this lasts, run `rillctl verify`."},
     [PROBLEM_DAMAGED] = {"damaged", true, NULL,
 	"A file with events is damaged.",
-	"The node mends it once it can reach another member, or its continuous "
-	"backup. If it has neither, stop it and run `rillctl repair`."},
+	"A cluster mends it once another member can be reached. A lone node "
+	"does so if its continuous backup has the file; otherwise stop it and "
+	"run `rillctl repair`."},
     [PROBLEM_DISK_NEARLY_FULL] = {"disk_nearly_full", true, NULL,
 	"The disk is nearly full, and appends fail when it is full.",
 	"Free up space or enlarge the volume. `rillctl scavenge` removes "
