@@ -206,6 +206,13 @@ print_leftovers(const json_t *result, bool with_copies)
 	json_array_foreach(json_object_get(result, "copies"), i, each) {
 		print_copy("copy", each);
 	}
+	json_array_foreach(json_object_get(result, "spared"), i, each) {
+		printf(
+		    LABEL "%lld@", "spared", ctl_text_number(each, "number"));
+		ctl_text_print(stdout, slice_str(ctl_text_of(each, "stream")));
+		puts("; it seems to be of another event with the same id, but "
+		     "check it");
+	}
 	json_array_foreach(json_object_get(result, "parked"), i, each) {
 		print_copy("parked reason", each);
 	}

@@ -59,7 +59,6 @@ traces_init(struct traces *t, struct store *st)
 
 	*t = (struct traces){.store = st,
 	    .next = UINT64_MAX,
-	    .first_spared = UINT64_MAX,
 	    .page = page_new(),
 	    .origin = page_new(),
 	    .max_copies = TRACES_MAX_COPIES,
@@ -68,16 +67,22 @@ traces_init(struct traces *t, struct store *st)
 	return e == ERR_OK ? transaction_read(st, find_projections, t) : e;
 }
 
+static void
+clear_copies(struct traces_copy *copies, size_t *n)
+{
+	while (*n > 0) {
+		free(copies[--*n].stream);
+		free(copies[*n].projection);
+	}
+}
+
 void
 traces_fini(struct traces *t)
 {
-	size_t i;
-
-	for (i = 0; i < t->ncopies; i++) {
-		free(t->copies[i].stream);
-		free(t->copies[i].projection);
-	}
+	clear_copies(t->copies, &t->ncopies);
+	clear_copies(t->spared, &t->nspared);
 	free(t->copies);
+	free(t->spared);
 	free(t->causes);
 	page_free(&t->page);
 	page_free(&t->origin);
@@ -181,8 +186,8 @@ enum origin {
 	ORIGIN_UNNAMED,
 	ORIGIN_CAUSE,
 	ORIGIN_SAME_ID, /* another event with the cause's id */
-	ORIGIN_MISSING, /* scavenged, or an import has renumbered the feed */
-	ORIGIN_OTHER_ID /* an import has renumbered the feed */
+	ORIGIN_MISSING, /* scavenged, or the feed was renumbered */
+	ORIGIN_OTHER_ID /* renumbered by an import, a repair or a rule */
 };
 
 static enum origin
@@ -243,16 +248,13 @@ doubt_key(const struct guid *id)
  * of that ends the sparing, and what was spared is looked at again.
  */
 static bool
-spare_copy(struct traces *t, enum origin origin, const struct guid *id,
-    uint64_t position)
+spare_copy(struct traces *t, enum origin origin, const struct guid *id)
 {
 	if (origin == ORIGIN_UNNAMED || origin == ORIGIN_CAUSE ||
 	    t->is_renumbered || is_cause(t, doubt_key(id)))
 		return false;
-	if (origin == ORIGIN_SAME_ID) {
-		t->first_spared = MIN(t->first_spared, position);
+	if (origin == ORIGIN_SAME_ID)
 		return true;
-	}
 	t->is_renumbered = origin == ORIGIN_OTHER_ID;
 	add_cause(t, doubt_key(id));
 	t->has_new_doubt = true;
@@ -285,11 +287,13 @@ is_only_provenance(struct json_value metadata)
 }
 
 static void
-add_copy(struct traces *t, const struct entry *e, struct json_value metadata)
+add_copy(struct traces_copy **copies, size_t *n, const struct entry *e,
+    struct json_value metadata)
 {
 	const struct json_value by = json_member(metadata, "$projection");
 	struct traces_copy copy = {.stream = xstrndup(e->stream.p, e->stream.n),
-	    .number = e->event.number};
+	    .number = e->event.number,
+	    .position = e->event.position};
 	struct buf name = {.limit = 6 * PROJECTION_MAX_NAME};
 
 	if (by.kind == JSON_KIND_STRING)
@@ -297,8 +301,22 @@ add_copy(struct traces *t, const struct entry *e, struct json_value metadata)
 	if (name.n > 0 && !buf_failed(&name))
 		copy.projection = xstrndup(name.p, name.n);
 	buf_fini(&name);
-	t->copies = xrealloc(t->copies, (t->ncopies + 1) * sizeof(copy));
-	t->copies[t->ncopies++] = copy;
+	*copies = xrealloc(*copies, (*n + 1) * sizeof(copy));
+	(*copies)[(*n)++] = copy;
+}
+
+/* A later search meets the same ones again. */
+static void
+add_spared(struct traces *t, const struct entry *e, struct json_value metadata)
+{
+	size_t i = 0;
+
+	while (i < t->nspared && t->spared[i].position != e->event.position)
+		i++;
+	if (i == TRACES_MAX_COPIES)
+		t->has_more = true;
+	else if (i == t->nspared)
+		add_copy(&t->spared, &t->nspared, e, metadata);
 }
 
 static enum err
@@ -311,7 +329,7 @@ inspect_event(struct txn *tx, struct traces *t, const struct all_row *row)
 	struct guid cause;
 	enum origin origin = ORIGIN_UNNAMED;
 	int64_t number;
-	bool is_link, is_copy;
+	bool is_link, is_copy, is_spared, is_link_to_cause;
 	enum err err = tbl_events_get(tx, t->page, row->stream_id, &e.event);
 
 	if (err != ERR_OK)
@@ -325,17 +343,23 @@ inspect_event(struct txn *tx, struct traces *t, const struct all_row *row)
 	if (is_copy &&
 	    (err = find_origin(tx, t, metadata, &cause, &origin)) != ERR_OK)
 		return err;
-	is_copy = is_copy && !spare_copy(t, origin, &cause, row->position);
-	if (!is_copy && !(is_link && is_cause(t, link_key(target, number))))
+	is_link_to_cause = is_link && is_cause(t, link_key(target, number));
+	is_spared =
+	    is_copy && !is_link_to_cause && spare_copy(t, origin, &cause);
+	if (!is_copy && !is_link_to_cause)
 		return ERR_OK;
 	e.stream.p = name;
 	err = tbl_streams_name(tx, row->stream_id, name, &e.stream.n);
 	if (err != ERR_OK)
 		return err;
+	if (is_spared) {
+		add_spared(t, &e, metadata);
+		return ERR_OK;
+	}
 	projection_readers_match(&t->readers, &e);
 	if (is_copy ||
 	    (derived_name_is_result(e.stream) && !is_cause(t, e.event.id))) {
-		add_copy(t, &e, metadata);
+		add_copy(&t->copies, &t->ncopies, &e, metadata);
 		traces_add(t, &e);
 	}
 	return ERR_OK;
@@ -368,6 +392,17 @@ scan_events(struct txn *tx, void *arg)
 	return e;
 }
 
+static void
+reconsider_spared(struct traces *t)
+{
+	size_t i;
+
+	for (i = 0; i < t->nspared; i++)
+		t->next = MIN(t->next, t->spared[i].position);
+	clear_copies(t->spared, &t->nspared);
+	t->has_new_doubt = false;
+}
+
 void
 traces_search(struct traces *t)
 {
@@ -375,11 +410,8 @@ traces_search(struct traces *t)
 
 	while (e == ERR_OK && may_proceed(t)) {
 		e = transaction_read(t->store, scan_events, t);
-		if (t->has_new_doubt) {
-			t->next = MIN(t->next, t->first_spared);
-			t->first_spared = UINT64_MAX;
-			t->has_new_doubt = false;
-		}
+		if (t->has_new_doubt)
+			reconsider_spared(t);
 	}
 	t->has_more = t->has_more || e != ERR_OK || t->next < t->end;
 }

@@ -31,6 +31,7 @@ struct store;
 struct traces_copy {
 	char *stream;
 	int64_t number;
+	uint64_t position;
 	char *projection; /* NULL: the copy does not name it */
 };
 
@@ -38,6 +39,14 @@ struct traces {
 	struct projection_readers readers;
 	struct traces_copy *copies; /* but for those that are erased */
 	size_t ncopies;
+
+	/*
+	 * Those that seem to be of another event with the same id.  That is not
+	 * certain, since an index can have been renumbered, so name them.
+	 */
+	struct traces_copy *spared;
+	size_t nspared;
+
 	size_t max_copies;    /* may be changed before the search */
 	bool has_more;        /* a bound was reached, or reading failed */
 	bool had_projections; /* else there are no copies */
@@ -48,7 +57,6 @@ struct traces {
 	size_t ncauses;
 	uint64_t next, end; /* positions that are left to read */
 	uint64_t read, bytes;
-	uint64_t first_spared; /* of the copies of other events with such ids */
 	bool is_renumbered, has_new_doubt; /* see spare_copy() */
 	struct page *page, *origin;
 };

@@ -178,7 +178,7 @@ def test_the_copy_of_another_event_with_the_same_id_stays(projecting, source: st
     wait_until(lambda: len(lines(projecting, target)) == 2, START_SECONDS, "it has emitted both")
     HIDINGS[other](projecting, f"{category}-bob")
     assert (get(projecting, path(f"{category}-bob", 0)).status == 200) == (other == "shown")
-    erase(projecting, stream=f"{category}-ann", includingCopies=True)
+    assert erase(projecting, stream=f"{category}-ann", includingCopies=True)["spared"] == [{"stream": target, "number": 1}]
     assert [line["data"] for line in lines(projecting, target)] == ["", {"name": "bob"}]
 
 

@@ -245,6 +245,15 @@ print_traces(struct json_out *o, const struct traced_erasure *f)
 		if (f->copies[i].stream.n > 0)
 			print_copy(o, f, i);
 	json_out_close(o, ']');
+	json_out_open_member(o, "spared", '[');
+	for (i = 0; i < t->nspared; i++) {
+		json_out_open_item(o, '{');
+		json_out_string_member(
+		    o, "stream", slice_str(t->spared[i].stream));
+		json_out_int_member(o, "number", t->spared[i].number);
+		json_out_close(o, '}');
+	}
+	json_out_close(o, ']');
 }
 
 static void

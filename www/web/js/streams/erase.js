@@ -9,7 +9,7 @@ import { askForFields, findings } from "./erase_fields.js";
 /**
  * @typedef {{ stream: string, number?: number } | { tag: string }} Choice
  * @typedef {{ stream: string, number: number, projection: string | null }} Copy
- * @typedef {{ events: number, bytes: number, streams: number, alreadyErased: number, projections: string[], connectors?: string[], copies: Copy[], parked: object[], moreCopies: boolean } & import("./erase_fields.js").Survey} Result
+ * @typedef {{ events: number, bytes: number, streams: number, alreadyErased: number, projections: string[], connectors?: string[], copies: Copy[], spared?: Omit<Copy, "projection">[], parked: object[], moreCopies: boolean } & import("./erase_fields.js").Survey} Result
  */
 
 /** @param {Choice} choice @param {{ dryRun?: boolean, reason?: string }} options @param {string} fields see askForFields(); empty: all @returns {Promise<Result>} */
@@ -25,12 +25,14 @@ function subject(choice) {
 }
 
 /** What may still hold the data. @param {Result} result */
-function leftovers({ projections, connectors = [], copies, moreCopies }) {
+function leftovers({ projections, connectors = [], copies, spared = [], moreCopies }) {
   return [
     connectors.length > 0 && h("p", null, `These connectors may have sent the data, so erase it at their destinations too: ${connectors.join(", ")}.`),
     projections.length > 0 && h("p", null, `These projections may keep some of the data in their state: ${projections.join(", ")}.`),
     copies.length > 0 && [h("p", null, "Projections emitted these events, which stay until you erase them too:"),
       h("ul", { class: "copies" }, copies.map((copy) => h("li", null, eventLink(copy.stream, copy.number), copy.projection && ` by ${copy.projection}`)))],
+    spared.length > 0 && [h("p", null, "Check these too. They seem to be copies of other events with the same ids:"),
+      h("ul", null, spared.map((copy) => h("li", null, eventLink(copy.stream, copy.number))))],
     moreCopies && h("p", null, "Projections may have emitted copies that are not listed here."),
   ];
 }
