@@ -15,6 +15,7 @@ import threading
 import time
 import urllib.parse
 import uuid
+from collections.abc import Iterator
 from xml.etree import ElementTree
 
 from node import SOURCE, free_port, wait_until
@@ -157,12 +158,21 @@ class S3Bucket(http.server.ThreadingHTTPServer):
     def set_reachable(self, is_reachable: bool) -> None:
         self.outage = "" if is_reachable else "503 ServiceUnavailable"
 
+    def versions(self) -> Iterator[ElementTree.Element]:
+        """curl signs the query as it stands, so its parameters must be in order."""
+        marker = ""
+        while True:
+            page = ElementTree.fromstring(self.weed.call("GET", f"{self.name}?{marker}versions="))
+            yield from page.iterfind("{*}Version")
+            if page.findtext("{*}IsTruncated") == "false":
+                return
+            key, version = (urllib.parse.quote(page.findtext("{*}" + name, ""), safe="") for name in ("NextKeyMarker", "NextVersionIdMarker"))
+            marker = f"key-marker={key}&version-id-marker={version}&"
+
     def objects(self) -> dict[str, bytes]:
         """Old versions too, as KEY~VERSION."""
-        listing = ElementTree.fromstring(self.weed.call("GET", f"{self.name}?versions="))
-        assert listing.findtext("{*}IsTruncated") == "false"
         paths = {}
-        for entry in listing.iterfind("{*}Version"):
+        for entry in self.versions():
             key, version = entry.findtext("{*}Key"), entry.findtext("{*}VersionId")
             name = key.removeprefix(f"{self.PREFIX}/") + f"~{version}" * (entry.findtext("{*}IsLatest") != "true")
             paths[name] = f"{self.name}/{urllib.parse.quote(key)}?versionId={version}"

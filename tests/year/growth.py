@@ -15,8 +15,17 @@ from collections.abc import Iterator
 ALLOWANCES = {"MiB of memory": 96, "descriptors": 40, "threads": 24, "processes": 2, "files": 24}
 # Their number follows the events or the load, within limits of their own.
 DATA = re.compile(r"segment-|/cache/|/journal/|/raft/\d")
+CACHED_SEGMENTS = 128  # that a process keeps open
 
 Sample = collections.Counter[str]
+
+
+def count_descriptors(pid: int) -> int:
+    targets = []
+    for link in pathlib.Path(f"/proc/{pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):  # it has just been closed
+            targets.append(os.readlink(link))
+    return len(targets) - min(sum("/segment-" in each for each in targets), CACHED_SEGMENTS)
 
 
 def measure(folders: list[pathlib.Path], pids: list[int]) -> Sample:
@@ -26,7 +35,7 @@ def measure(folders: list[pathlib.Path], pids: list[int]) -> Sample:
         with contextlib.suppress(OSError, TypeError):  # it has just ended
             status = pathlib.Path(f"/proc/{pid}/status").read_text()
             sample.update({"MiB of memory": int(re.search(r"RssAnon:\s*(\d+)", status)[1]) >> 10, "processes": 1,
-                           "threads": int(re.search(r"Threads:\s*(\d+)", status)[1]), "descriptors": len(os.listdir(f"/proc/{pid}/fd"))})
+                           "threads": int(re.search(r"Threads:\s*(\d+)", status)[1]), "descriptors": count_descriptors(pid)})
     return sample
 
 
