@@ -24,12 +24,15 @@
 #define POLL_MS    200
 #define REPLY_MS   10000
 #define TIMEOUT_MS 30000 /* for a node that fails while we wait for it */
+#define REOPEN_MS  15000 /* for a node that has closed its store to purge it */
 
 struct watch {
 	const struct ctl_args *args;
 	struct ctl_remote *remote; /* NULL: ask the local agent */
 	json_t *report;            /* the last response */
 	json_t *told; /* what the backup was last said to wait for */
+	size_t away; /* the fewest nodes that were, since they began to purge */
+	int64_t busy_ms; /* until then, it did not wait only for silent ones */
 };
 
 static int
@@ -228,6 +231,19 @@ tell_wait(struct watch *w, bool is_terminal)
 	ctl_text_fail(0, "waiting for the backup: %s", json_string_value(what));
 }
 
+/* A node is silent while its store is closed, and then seems to be away. */
+static bool
+may_be_reopening(struct watch *w, size_t waiting, size_t purging)
+{
+	const size_t away = count_nodes(w->report, "away");
+
+	if (waiting > 0 || away < w->away)
+		w->away = away;
+	if (purging > 0 || away == w->away)
+		w->busy_ms = clock_mono_ms();
+	return away > w->away && clock_mono_ms() - w->busy_ms < REOPEN_MS;
+}
+
 /*
  * Until each node is complete, blocked or away.  Those that wait for a blocked
  * master are blocked too.  A later request includes ours.
@@ -240,9 +256,11 @@ await_nodes(struct watch *w)
 	size_t waiting, purging;
 	int status = EX_OK;
 
+	w->away = SIZE_MAX;
 	while (status == EX_OK && time_requested(w->report) >= requested) {
 		waiting = count_nodes(w->report, "waiting");
 		purging = count_nodes(w->report, "purging");
+		purging += may_be_reopening(w, waiting, purging);
 		if (waiting > 0 && count_nodes(w->report, "blocked") > 0)
 			break;
 		if (waiting == 0 &&

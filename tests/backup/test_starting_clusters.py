@@ -108,7 +108,7 @@ def test_a_purge_names_the_hold_that_a_rolled_back_replica_waits_for(site: Site)
     replica.launch()
     await_serving(replica)
     done = ctl(await_master(nodes), "purge")
-    assert done.returncode == 75, done.stdout + done.stderr
+    assert done.returncode == 75 and "release-hold" in done.stdout + done.stderr, done.stdout + done.stderr
     succeeded(ctl(replica, *re.search("`rillctl (backup release-hold .*?)`", done.stdout + done.stderr)[1].split()))
     wait_until(lambda: ctl(await_master(nodes), "purge").returncode == 0, SECONDS, "a purge completes")
 

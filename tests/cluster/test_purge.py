@@ -4,9 +4,11 @@ RILL_MARKED sets how many events there are, RILL_KILLS how many nodes are killed
 the purge, and RILL_SEED repeats the choices of an earlier run.
 """
 
+import concurrent.futures
 import json
 import os
 import random
+import signal
 import time
 
 import pytest
@@ -157,6 +159,27 @@ def test_no_byte_is_left_on_any_node_or_in_a_new_backup(healed, tmp_path, kills)
     appender.check(healed.nodes)
     for node in healed.nodes:
         customers.check(node)
+
+
+def test_the_command_waits_for_a_node_that_falls_silent_while_it_purges(healed) -> None:
+    """As one does whose store stays closed for seconds."""
+    master, silent, earlier = healed.master, healed.followers[0], report(healed)["requested"]
+
+    def states() -> dict[str, str]:
+        answer = master.request("GET", ROUTE, headers=ADMIN)
+        found = answer.json() if answer.status == 200 else {"nodes": []}
+        return {node["url"]: node["state"] for node in found["nodes"] if found["requested"] != earlier}
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        command = pool.submit(rillctl, master, "purge")
+        wait_until(lambda: states().get(silent.base) in ("purging", "complete"), PURGE_SECONDS, "it has begun")
+        silent.machine.signal_all(signal.SIGSTOP)
+        try:
+            wait_until(lambda: set(states().values()) in ({"complete"}, {"complete", "away"}), PURGE_SECONDS, "the others have purged")
+            concurrent.futures.wait([command], timeout=2)  # ten of its polls, at which it could give up
+        finally:
+            silent.machine.signal_all(signal.SIGCONT)
+        assert command.result()[0] == 0, command.result()
 
 
 @pytest.mark.fault_run
