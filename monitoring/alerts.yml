@@ -125,7 +125,7 @@ groups:
           runbook: docs/alerts.md#rillsegmentdamaged
           summary: >-
             Node {{ $labels.instance }} has a damaged file with events. The agent's log says which.
-            It mends it from another member or its backup. Without those, stop it and run rillctl repair.
+            It mends it from another member or its backup. If neither has the file, stop it and run rillctl repair.
 
       - alert: RillBackupIncomplete
         expr: rill_problem{kind="backup_incomplete"} == 1
