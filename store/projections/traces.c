@@ -204,6 +204,14 @@ classify_origin(
 		   : ORIGIN_SAME_ID;
 }
 
+/* Anybody can write an origin, so one that makes no sense is no failure. */
+static bool
+is_store_failure(enum err e)
+{
+	return e == ERR_DEADLOCK || e == ERR_RECOVERY || e == ERR_IO ||
+	       e == ERR_CORRUPT || e == ERR_NO_MEMORY;
+}
+
 static enum err
 find_origin(struct txn *tx, struct traces *t, struct json_value metadata,
     const struct guid *id, enum origin *origin)
@@ -229,7 +237,7 @@ find_origin(struct txn *tx, struct traces *t, struct json_value metadata,
 			      : ORIGIN_MISSING;
 	}
 	buf_fini(&feed);
-	return e == ERR_DEADLOCK || e == ERR_RECOVERY ? e : ERR_OK;
+	return is_store_failure(e) ? e : ERR_OK;
 }
 
 /* What stands for the doubt about all origins of the copies of this id. */
@@ -403,7 +411,7 @@ reconsider_spared(struct traces *t)
 	t->has_new_doubt = false;
 }
 
-void
+enum err
 traces_search(struct traces *t)
 {
 	enum err e = transaction_read_end(t->store, &t->end);
@@ -414,4 +422,5 @@ traces_search(struct traces *t)
 			reconsider_spared(t);
 	}
 	t->has_more = t->has_more || e != ERR_OK || t->next < t->end;
+	return e;
 }

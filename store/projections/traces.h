@@ -76,8 +76,9 @@ bool traces_is_provenance(struct slice name);
 
 /*
  * Find the copies of the events that were added.  A further call adds those
- * that are new.
+ * that are new.  Returns as transaction_read(); what was found until then is
+ * listed all the same.
  */
-void traces_search(struct traces *);
+enum err traces_search(struct traces *);
 
 #endif

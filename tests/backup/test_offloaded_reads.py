@@ -15,7 +15,7 @@ import pytest
 
 import groups
 import releases
-from erasing import erase
+from erasing import ask, erase, redacted
 from events import ADMIN, JSON, event, path, post
 from node import BUILD, Node, noise, rillctl, wait_until
 from shipping import (SECONDS, Site, await_log, await_shipped, ctl, fill, metric, read, segments, succeeded,
@@ -216,6 +216,38 @@ def test_whether_a_stream_has_results_is_never_guessed(site: Site) -> None:
     site.bucket.set_reachable(False)
     restart(node)
     assert node.request("GET", path("totals", 1), headers={"Accept": JSON}).status == 503
+
+
+def write_copy(node: Node, cause: dict, origin: str) -> None:
+    """As a projection emits it."""
+    assert post(node, path("$projection-p"), [event({"definition": {}}, "$ProjectionUpdated")], ADMIN).status == 201
+    write(node, "copies", origin, **{"$s": {origin: 0}, "$causedBy": cause["eventId"], "$projection": "p"})
+
+
+def test_an_erasure_that_cannot_look_for_copies_keeps_the_tag_that_finds_them(site: Site) -> None:
+    node, ordered = site.shipper(local_segments_mb=1), tagged("customer:7")
+    assert post(node, path("ann"), [ordered]).status == 201
+    offload_all_so_far(node)
+    write_copy(node, ordered, "ann")
+    restart(node)
+    assert get(node, "ann", 0) == 200  # its block is cached from now on, unlike those between it and its copy
+    site.bucket.set_reachable(False)
+    assert ask(node, {"tag": "customer:7", "includingCopies": True}).status == 503
+    site.bucket.set_reachable(True)
+    wait_until(lambda: ask(node, {"tag": "customer:7", "includingCopies": True}).status == 200, SECONDS, "the repeat succeeds")
+    assert redacted(node, "ann") == redacted(node, "copies") == [0]
+
+
+def test_a_copy_is_not_erased_because_its_origin_cannot_be_fetched(site: Site) -> None:
+    node, shared = site.shipper(local_segments_mb=1), event({"n": 1})
+    assert post(node, path("bob"), [shared]).status == 201
+    offload_all_so_far(node)
+    assert post(node, path("ann"), [shared]).status == 201
+    write_copy(node, shared, "bob")
+    site.bucket.set_reachable(False)
+    restart(node)
+    assert ask(node, {"stream": "ann", "includingCopies": True}).status == 503
+    assert redacted(node, "copies") == []
 
 
 def test_a_node_without_backup_url_says_that_it_needs_the_bucket(site: Site) -> None:

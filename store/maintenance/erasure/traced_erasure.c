@@ -88,7 +88,8 @@ follow_copies(struct store *st, struct traced_erasure *f)
 
 	if (er->with_copies)
 		f->traces.max_copies = TRACES_MAX_CAUSES;
-	traces_search(&f->traces);
+	if ((e = traces_search(&f->traces)) != ERR_OK && er->with_copies)
+		return e;
 	e = plan_copies(st, f);
 	return e == ERR_OK && er->with_copies && !er->is_dry_run
 		   ? erase_emitted(st, f, from)

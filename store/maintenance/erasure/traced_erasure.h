@@ -35,7 +35,8 @@ struct traced_erasure {
 
 /*
  * Run a request, which must outlast the struct; its callback is set here.
- * ERR_INVALID, with survey.is_futile: nothing was erased.  Else as erase_run().
+ * ERR_INVALID, with survey.is_futile: nothing was erased.  Else as erase_run(),
+ * or as traces_search() if the copies are to be erased too.
  * Always call traced_erasure_fini().
  */
 enum err traced_erasure_run(
