@@ -137,6 +137,16 @@ def test_partitions_that_are_named_after_a_value_are_listed(projecting: Node, na
     assert [line for line in output if line.startswith("partition")] == [f"partition       zo\u00eb, of {name}"]
 
 
+def test_the_copy_of_another_event_with_the_same_id_is_listed_as_spared(projecting: Node, name: str) -> None:
+    count_by_mail(projecting, name, ["ann"])
+    shared, other, copies = new_id(), new_name(), new_name()
+    for stream in name, other:
+        write(projecting, stream, [event(event_id=shared)])
+    write(projecting, copies, [event(metadata={"$s": {other: 0}, "$causedBy": shared, "$projection": name})])
+    output = said(admin(projecting, "erase", name, 1, "--including-copies"))
+    assert [line.split(";")[0] for line in output if line.startswith("spared")] == [f"spared          0@{copies}"]
+
+
 def test_a_result_can_be_erased_by_itself_and_the_record_omits_its_partition(projecting: Node, name: str) -> None:
     count_by_mail(projecting, name, [secret := new_name()])
     erase(projecting, stream=(result := f"$projections-{name}-{secret}-result"))

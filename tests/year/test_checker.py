@@ -1,6 +1,7 @@
 """The checker finds each kind of fault, in events that are made up."""
 
 import collections
+import dataclasses
 import json
 
 import pytest
@@ -102,6 +103,16 @@ def test_wrong_receipts(history: History) -> None:
     receipts = [line("receipt-a", 0, "r", 1, '{"of": "idorder-a0"}'), line("receipt-a", 1, "r", 2), line("receipt-a", 2, "r", 3)]
     assert list(checker.check_receipts(history, checker.parse(receipts))) == [
         "1@receipt-a is not the receipt of 1@order-a", "0@order-b has no receipt", "2@receipt-a is the receipt of nothing"]
+
+
+def test_the_receipt_of_an_order_with_an_erased_id_may_be_erased_only_once_that_order_is_deleted(history: History) -> None:
+    history.send([dataclasses.replace(event("order-c", 0, 3, 103), id="idorder-b0")])
+    history.erased.add(2)
+    receipts = checker.parse([*(line("receipt-a", n, "r", n, f'{{"of": "idorder-a{n}"}}') for n in (0, 1)),
+                              line("receipt-b", 0, "r", 2), line("receipt-c", 0, "r", 3)])
+    assert list(checker.check_receipts(history, receipts)) == ["0@receipt-c is not the receipt of 0@order-c"]
+    history.deleted.add("order-c")
+    assert list(checker.check_receipts(history, receipts)) == []
 
 
 def test_a_wrong_state(history: History) -> None:
