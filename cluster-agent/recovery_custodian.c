@@ -532,14 +532,20 @@ static bool
 watch_workers(struct custodian *c)
 {
 	struct timespec step = {0, WATCH_MS * 1000000};
+	int64_t gave_back_ms = clock_mono_ms();
 	sigset_t stop;
 
 	sigemptyset(&stop);
 	sigaddset(&stop, SIGTERM);
 	sigaddset(&stop, SIGINT);
-	while (sigtimedwait(&stop, NULL, &step) < 0)
+	while (sigtimedwait(&stop, NULL, &step) < 0) {
 		if (!all_is_well(c))
 			return false;
+		if (clock_mono_ms() - gave_back_ms >= ALLOC_GIVE_BACK_MS) {
+			alloc_give_back();
+			gave_back_ms = clock_mono_ms();
+		}
+	}
 	return true;
 }
 

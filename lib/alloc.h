@@ -23,6 +23,9 @@ void alloc_prepare(void);
  */
 void alloc_give_back(void);
 
+/* How often a server calls it, or each arena would stay at its own peak. */
+#define ALLOC_GIVE_BACK_MS 60000
+
 /* Like malloc, calloc, realloc, strdup and strndup; never NULL. */
 void *xmalloc(size_t);
 void *xcalloc(size_t n, size_t size);

@@ -64,7 +64,7 @@
 #define MAX_HOST 200                    /* bytes of it in the stream's name */
 #define METADATA "{\"$maxAge\":864000}" /* 10 days, as in KurrentDB */
 
-#define GIVE_BACK_MS 1000 /* between two times that memory is given back */
+#define GIVE_BACK_SOON_MS 1000 /* memory, after large requests */
 
 /*
  * Threads that run long polls, and as many for live feeds and for long reads,
@@ -253,15 +253,17 @@ write_own_events(void *server)
 	return NULL;
 }
 
-/* What large requests took and freed. */
 static void
 give_back_memory(struct worker *w)
 {
-	int64_t now = clock_mono_ms();
+	const int64_t now = clock_mono_ms();
+	const int64_t period_ms = atomic_load(&w->server.has_freed_much)
+				      ? GIVE_BACK_SOON_MS
+				      : ALLOC_GIVE_BACK_MS;
 
-	if (now - w->gave_back_ms < GIVE_BACK_MS ||
-	    !atomic_exchange(&w->server.has_freed_much, false))
+	if (now - w->gave_back_ms < period_ms)
 		return;
+	atomic_store(&w->server.has_freed_much, false);
 	w->gave_back_ms = now;
 	alloc_give_back();
 }
