@@ -13,6 +13,7 @@ from collections.abc import Iterator
 
 # Caches and pools fill for a while, and the master runs more than a replica.  So each sample is of the whole cluster.
 ALLOWANCES = {"MiB of memory": 96, "descriptors": 40, "threads": 24, "processes": 2, "files": 24}
+WARM_ALLOWANCES = ALLOWANCES | {"MiB of memory": 32}  # if no node has restarted for most of an hour
 # Their number follows the events or the load, within limits of their own.
 DATA = re.compile(r"segment-|/cache/|/journal/|/raft/\d")
 CACHED_SEGMENTS = 128  # that a process keeps open
@@ -45,8 +46,8 @@ def halves(samples: list[Sample], what: str) -> tuple[float, float]:
     return statistics.median(values[:len(values) // 2]), statistics.median(values[len(values) // 2:])
 
 
-def check_growth(samples: list[Sample]) -> Iterator[str]:
-    for what, allowance in ALLOWANCES.items():
+def check_growth(samples: list[Sample], is_warm: bool = False) -> Iterator[str]:
+    for what, allowance in (WARM_ALLOWANCES if is_warm else ALLOWANCES).items():
         earlier, later = halves(samples, what)
         if later > earlier + allowance:
             yield f"{earlier:.0f} {what} have become {later:.0f}"

@@ -135,3 +135,8 @@ def test_wrong_rows(history: History) -> None:
 def test_a_leak_but_not_a_peak() -> None:
     samples = [collections.Counter({"descriptors": 100 + 20 * n, "threads": 900 if n == 7 else 100}) for n in range(8)]
     assert list(check_growth(samples)) == ["130 descriptors have become 210"]
+
+
+def test_warm_nodes_may_grow_less() -> None:
+    samples = [collections.Counter({"MiB of memory": 400 + 10 * n}) for n in range(9)]
+    assert [list(check_growth(samples, is_warm)) for is_warm in (False, True)] == [[], ["415 MiB of memory have become 460"]]

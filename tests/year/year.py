@@ -69,12 +69,12 @@ class Year:
         self.take(beginning.upgrade)
         for name in self.options.steps:
             self.take(STEPS[name])
-        for _ in self.take_until(1 - CALM_SHARE, list(STEPS.values())):
+        for _ in self.take_until(1 - CALM_SHARE, CALM_STEPS if self.options.calm else list(STEPS.values())):
             pass
         for _ in self.take_until(1, CALM_STEPS):
             self.samples.append(growth.measure([each.data for each in run.members], [pid for each in run.members for pid in each.machine.pids()]))
         if len(self.samples) >= FEWEST_SAMPLES:
-            run.require("the steps without a restart", growth.check_growth(self.samples))
+            run.require("the steps without a restart", growth.check_growth(self.samples, is_warm=self.options.calm))
         run.say("the last checks")
         run.check(run.members)
         run.check_restore(run.safe_until(run.master))
@@ -114,6 +114,7 @@ def read_options() -> argparse.Namespace:
     parser.add_argument("released", type=programs, help="that of 0.5.0, or its build folder")
     parser.add_argument("--minutes", type=float, default=60, help="no step begins later")
     parser.add_argument("--seed", default=str(random.SystemRandom().randrange(10**6)), help="it decides the steps, but not their timing")
+    parser.add_argument("--calm", action="store_true", help="choose no step that restarts a node, and allow less growth; it needs an hour")
     parser.add_argument("--steps", nargs="+", choices=STEPS, default=[], metavar="STEP", help=f"take these first: {', '.join(STEPS)}")
     return parser.parse_args()
 
