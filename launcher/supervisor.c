@@ -28,6 +28,7 @@
 #include "lib/memory_limit.h"
 #include "lib/spawn.h"
 #include "lib/systemd.h"
+#include "store/process/custody.h"
 
 #define TICK_MS       100
 #define QUICK_TICK_MS 5 /* while starting or stopping */
@@ -360,6 +361,14 @@ refuse_outdated_store(struct supervisor *s)
 	return EXIT_FAILURE;
 }
 
+/* Until it has claimed the folder, rillctl takes the node for stopped. */
+static bool
+awaits_agents_claim(const struct supervisor *s)
+{
+	return s->children[AGENT].is_running &&
+	       !custody_agent_alive_in(s->plan->store);
+}
+
 /* The gateway comes last: a client that finds the port open must be served. */
 static void
 start_programs(struct supervisor *s)
@@ -373,7 +382,8 @@ start_programs(struct supervisor *s)
 		unlink(arena_printf("%s-%d", p->worker_socket, i));
 	start_agent_when_due(s);
 	child_start(&s->children[LIGHTTPD]);
-	while (keeps_running(s) && access(p->web_socket, F_OK) != 0)
+	while (keeps_running(s) &&
+	       (access(p->web_socket, F_OK) != 0 || awaits_agents_claim(s)))
 		await_events(s, QUICK_TICK_MS);
 	if (keeps_running(s))
 		child_start(&s->children[GATEWAY]);

@@ -14,6 +14,7 @@
 #include "lib/terminal/table.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/problems.h"
+#include "rillctl/client/store.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/report.h"
@@ -37,6 +38,7 @@ ask_agent(
 		    EX_DATAERR, "an address must have the form HOST:PORT");
 	call->dir = args->conf->data;
 	call->request = request;
+	call->start_patience_ms = CTL_STORE_TIMEOUT_MS;
 	e = control_ask(call);
 	json_decref(request);
 	if (e == ERR_OK)

@@ -15,6 +15,7 @@
 #include "lib/config/conf.h"
 #include "lib/terminal/table.h"
 #include "lib/terminal/text.h"
+#include "rillctl/client/store.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/commands/continuous_backup.h"
 #include "rillctl/commands/findings.h"
@@ -324,7 +325,8 @@ ctl_backup_detach(const struct ctl_args *args)
 	json_t *request = json_pack("{s:s}", "command", "detach_backup");
 	struct control_call call = {.dir = args->conf->data,
 	    .request = request,
-	    .patience_ms = REPLY_MS};
+	    .patience_ms = REPLY_MS,
+	    .start_patience_ms = CTL_STORE_TIMEOUT_MS};
 	const enum err e = control_ask(&call);
 
 	json_decref(request);

@@ -239,6 +239,7 @@ ctl_scavenge(const struct ctl_args *args)
 	struct control_call call = {.dir = args->conf->data,
 	    .request = request,
 	    .patience_ms = SCAVENGE_TIMEOUT_MS,
+	    .start_patience_ms = CTL_STORE_TIMEOUT_MS,
 	    .on_progress = terminal ? show_scavenging : NULL,
 	    .arg = &call};
 	enum err e = control_ask(&call);

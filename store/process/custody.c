@@ -523,3 +523,16 @@ custody_agent_alive(struct custody *c)
 {
 	return is_locked(c->agent_fd, BYTE_ALIVE, 1);
 }
+
+bool
+custody_agent_alive_in(const char *dir)
+{
+	char *path = xasprintf("%s/" DATA_AGENT_LOCK, dir);
+	const int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	const bool is_alive = fd >= 0 && is_locked(fd, BYTE_ALIVE, 1);
+
+	if (fd >= 0)
+		close(fd);
+	free(path);
+	return is_alive;
+}

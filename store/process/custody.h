@@ -143,6 +143,9 @@ void custody_await_dismissal(struct custody *);
 /* Whether an agent is alive; needs no registration. */
 bool custody_agent_alive(struct custody *);
 
+/* The same for a folder that may not be a store yet: it creates no file. */
+bool custody_agent_alive_in(const char *dir);
+
 /* Whether one is in office, too, and not about to be started again. */
 bool custody_agent_in_office(struct custody *);
 

@@ -175,7 +175,7 @@ def test_a_repeated_request_cannot_fill_the_spool(node_factory: Callable) -> Non
 @pytest.mark.parametrize("option", ["--to", "--data"])
 def test_a_restore_keeps_the_log_and_joins_it(node_factory: Callable, tmp_path: pathlib.Path, option: str) -> None:
     node = node_factory(audit=True)
-    await_accounts(node)  # /ping responds before the agent runs
+    await_accounts(node)
     as_ann("user", "add", "bob", "--data", node.data, text="secret\n")
     as_ann("backup", tmp_path / "backup", "--data", node.data)
     as_ann("restore", tmp_path / "backup", option, tmp_path / "restored")

@@ -163,6 +163,6 @@ def test_without_an_agents_socket_it_is_unavailable(own):
     try:
         for method in "GET", "POST":
             answer = own.request(method, ROUTE, headers=ADMIN)
-            assert_refused(answer, 503, "No agent is running.")
+            assert_refused(answer, 503, "is not taking commands")
     finally:
         hidden.rename(socket)

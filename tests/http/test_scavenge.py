@@ -174,11 +174,11 @@ def test_without_an_agents_socket_it_is_unavailable(own):
     socket.rename(hidden)
     try:
         answer = own.request("POST", ROUTE, headers=ADMIN)
-        assert_refused(answer, 503, "No agent is running.")
+        assert_refused(answer, 503, "is not taking commands")
         assert answer.headers["retry-after"] == "1"
         done = rillctl(own, "scavenge")
         assert (done.returncode, done.stdout) == (69, "")
-        assert done.stderr == "rillctl: No agent is running.\n"
+        assert done.stderr.startswith("rillctl: The agent is running, but is not taking commands.")
     finally:
         hidden.rename(socket)
 

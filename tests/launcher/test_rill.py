@@ -15,7 +15,7 @@ import pytest
 
 from kept import is_alive
 from node import (BUILD, SOURCE, START_SECONDS, Node, children, free_port, program_of,
-                  wait_until)
+                  rillctl, wait_until)
 from skips import machine_cannot
 
 IN_NAMESPACES = ["unshare", "--user", "--map-root-user", "--pid", "--mount-proc",
@@ -83,6 +83,25 @@ def test_it_serves_and_stops_and_says_all_that_its_programs_say(run):
     assert node.stop() == 0
     for name in "rill-agent[", "rill.fcgi[", "server started (lighttpd":
         assert name in node.output
+
+
+def test_its_port_opens_only_when_rillctl_can_find_the_agent(rill, place) -> None:
+    agent = place / "cluster-agent/rill-agent"
+    real = agent.rename(agent.with_name("real"))
+    agent.write_text(f'#!/bin/sh\nuntil [ -e {place}/go ]; do sleep 0.02; done\nexec {real} "$@"\n')
+    agent.chmod(0o755)
+    node = Rill(rill, place / "data")
+    node.launch()
+    try:
+        wait_until(lambda: "store: waiting" in node.output, START_SECONDS, "a worker waits for the agent")
+        assert not (node.data / "run/rill-gateway.pid").exists()
+        (place / "go").touch()
+        wait_until(node.answers, START_SECONDS, "the node serves")
+        assert (node.data / "run/rill-gateway.pid").exists()
+        status, said = rillctl(node.data / "run/rill.json", "import", os.devnull)
+        assert status == 0, said
+    finally:
+        node.stop()
 
 
 @pytest.mark.parametrize("value", ['"https://rill.example"', "https://rill.example"])

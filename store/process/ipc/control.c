@@ -68,6 +68,7 @@ error_of(const char *word)
 #define RELEASE_MS       2000
 
 #define REGIONS_TIMEOUT_S 1
+#define RECONNECT_MS      20
 
 struct control_hold {
 	struct control_reader reader;
@@ -207,15 +208,48 @@ control_is_out_of_reach(const char *dir)
 	return is;
 }
 
-/* There is no socket, or a dead agent left it; or this user may not open it. */
+/* There is no socket, or a dead agent left it. */
+static bool
+is_unattended(int error)
+{
+	return error == ENOENT || error == ECONNREFUSED;
+}
+
+/* Returns a socket, or -errno.  An agent listens only after recovery. */
+static int
+connect_to_agent(const struct control_call *c)
+{
+	const int64_t deadline = clock_mono_ms() + c->start_patience_ms;
+	int fd;
+
+	for (;;) {
+		fd = node_socket_connect(
+		    c->dir, DATA_AGENT_SOCKET, UNIX_SOCKET_NO_TIMEOUT);
+		if (!is_unattended(-fd) || clock_mono_ms() >= deadline ||
+		    !custody_agent_alive_in(c->dir))
+			return fd;
+		clock_sleep_ms(RECONNECT_MS);
+	}
+}
+
+static const char *
+explain_absence(const char *dir)
+{
+	if (lease_is_held_elsewhere(dir))
+		return LEASE_HELD_ELSEWHERE;
+	if (control_is_out_of_reach(dir))
+		return CONTROL_OUT_OF_REACH;
+	if (custody_agent_alive_in(dir))
+		return "The agent is running, but is not taking commands. It "
+		       "may be starting, stopping or recovering the store.";
+	return "No agent is running.";
+}
+
 static enum err
 refuse_connection(struct control_call *c, int error)
 {
-	if (error == ENOENT || error == ECONNREFUSED)
-		return fail_call(c, ERR_UNAVAILABLE,
-		    lease_is_held_elsewhere(c->dir)   ? LEASE_HELD_ELSEWHERE
-		    : control_is_out_of_reach(c->dir) ? CONTROL_OUT_OF_REACH
-						      : "No agent is running.");
+	if (is_unattended(error))
+		return fail_call(c, ERR_UNAVAILABLE, explain_absence(c->dir));
 	snprintf(c->why, sizeof(c->why),
 	    "The agent's socket cannot be opened: %s.%s", strerror(error),
 	    error == EACCES ? " Use sudo, or run this as the node's user."
@@ -226,9 +260,7 @@ refuse_connection(struct control_call *c, int error)
 enum err
 control_ask(struct control_call *c)
 {
-	struct control_reader r = {
-	    .fd = node_socket_connect(
-		c->dir, DATA_AGENT_SOCKET, UNIX_SOCKET_NO_TIMEOUT)};
+	struct control_reader r = {.fd = connect_to_agent(c)};
 	enum err e;
 
 	c->result = NULL;
@@ -275,8 +307,7 @@ control_hold(struct control_hold **out, const char *dir, const char *what,
 	struct control_hold *h = xcalloc(1, sizeof(*h));
 	enum err e;
 
-	h->reader.fd =
-	    node_socket_connect(dir, DATA_AGENT_SOCKET, UNIX_SOCKET_NO_TIMEOUT);
+	h->reader.fd = connect_to_agent(&c);
 	if (h->reader.fd < 0)
 		e = refuse_connection(&c, -h->reader.fd);
 	else if (control_write(h->reader.fd, json_pack("{s:s, s:s}", "command",

@@ -39,6 +39,7 @@ struct control_call {
 	const char *dir;                 /* the data folder */
 	const struct json_t *request;    /* the caller's */
 	int64_t patience_ms;             /* for each line of the answer */
+	int64_t start_patience_ms;       /* for a live agent to listen */
 	control_progress_f *on_progress; /* or NULL */
 	void *arg;
 
