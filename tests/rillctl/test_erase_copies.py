@@ -7,9 +7,9 @@ import urllib.parse
 import pytest
 
 import projections
-from erasing import erase, lines
+from erasing import ask, erase, lines, redacted
 from events import ADMIN, JSON, event, get, link, new_id, new_name, path, set_metadata, started, write
-from node import START_SECONDS, Node, rillctl, wait_until
+from node import START_SECONDS, Node, noise, rillctl, wait_until
 from residue import MARK, files_with_mark
 from rillctl_client import assert_refused, said
 from rillctl_client import rillctl as anonymously
@@ -145,6 +145,30 @@ def test_the_copy_of_another_event_with_the_same_id_is_listed_as_spared(projecti
     write(projecting, copies, [event(metadata={"$s": {other: 0}, "$causedBy": shared, "$projection": name})])
     output = said(admin(projecting, "erase", name, 1, "--including-copies"))
     assert [line.split(";")[0] for line in output if line.startswith("spared")] == [f"spared          0@{copies}"]
+
+
+def test_a_copy_is_not_erased_because_its_origin_is_damaged(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("RILL_SEGMENT_BYTES", str(16 << 10))
+    large, node = event({"text": noise(200_000)}), Node(tmp_path / "node", scavenge_hours=0)
+
+    def segment_of_large() -> pathlib.Path | None:
+        write(node, "filler", [event({"text": noise(4000)})])
+        return next((file for file in (node.data / "store").glob("segment-*.db") if file.stat().st_size > 100_000), None)
+
+    with started(node):
+        write(node, "filler", [event({"text": noise(20_000)})])
+        write(node, "bob", [large])
+        segment = wait_until(segment_of_large, START_SECONDS, "its segment is closed")
+        write(node, "ann", [{**large, "data": {}}])
+        write(node, "$projection-p", [event({"definition": {}}, "$ProjectionUpdated")], ADMIN)
+        write(node, "copies", [event(metadata={"$s": {"bob": 0}, "$causedBy": large["eventId"], "$projection": "p"})])
+    content = bytearray(segment.read_bytes())
+    content[100_000] ^= 4  # not in the header of a page, which Rill does not read
+    segment.write_bytes(content)
+    with started(node):
+        assert get(node, path("bob", 0)).status == 500
+        assert ask(node, {"stream": "ann", "includingCopies": True}).status == 500
+        assert redacted(node, "copies") == []
 
 
 def test_a_result_can_be_erased_by_itself_and_the_record_omits_its_partition(projecting: Node, name: str) -> None:
