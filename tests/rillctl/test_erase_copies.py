@@ -152,8 +152,10 @@ def test_a_copy_is_not_erased_because_its_origin_is_damaged(tmp_path: pathlib.Pa
     large, node = event({"text": noise(200_000)}), Node(tmp_path / "node", scavenge_hours=0)
 
     def segment_of_large() -> pathlib.Path | None:
+        """The newest file may not be in use yet."""
         write(node, "filler", [event({"text": noise(4000)})])
-        return next((file for file in (node.data / "store").glob("segment-*.db") if file.stat().st_size > 100_000), None)
+        files = sorted((node.data / "store").glob("segment-*.db"))[:-1]
+        return next((file for file in files if file.stat().st_size > 100_000), None)
 
     with started(node):
         write(node, "filler", [event({"text": noise(20_000)})])
