@@ -48,6 +48,19 @@ def fault(tmp_path: pathlib.Path) -> Fault:
     return Fault(tmp_path, tmp_path / "node/store")
 
 
+@pytest.fixture
+def sweeping(tmp_path: pathlib.Path, fault: Fault) -> Iterator[Node]:
+    """Its agent has locked the folder to delete a draft, and hangs until fault.disarm()."""
+    with started(new_node(tmp_path / "node")):
+        pass
+    (fault.store / f"segment-{0:016x}.draft").touch()
+    fault.arm("rill-agent", "unlink", HANG, 1, file="segment-")
+    with started_with(fault.environment()), started(new_node(tmp_path / "node")) as running:
+        wait_until(lambda: fault.hits, START_SECONDS, "the agent deletes the draft")
+        yield running
+        fault.disarm()
+
+
 def new_node(folder: pathlib.Path) -> Node:
     return Node(folder, password_cost=1, scavenge_hours=0, sign_in="off", cache_mb=16)
 
@@ -65,6 +78,10 @@ def add_events(log: chunks.Folder, count: int) -> None:
 
 def move(node: Node, log: chunks.Folder, *options: str) -> tuple[int, str]:
     return rillctl(node.data / "run/rill.json", "migrate", log.path, *options)
+
+
+def move_command(node: Node, log: chunks.Folder) -> list:
+    return [BUILD / "store/rillctl", "--config", node.data / "run/rill.json", "migrate", log.path]
 
 
 def ids_in(node: Node, stream: str) -> list[str]:
@@ -118,8 +135,7 @@ def test_a_move_resumes_after_a_full_disk(node: Node, log: chunks.Folder, fault:
 def test_a_move_resumes_after_a_kill_within_a_segment(
         node: Node, log: chunks.Folder, fault: Fault) -> None:
     with fault.armed("rillctl", "rename", HANG, 3, file="segment-"), subprocess.Popen(
-            [BUILD / "store/rillctl", "--config", node.data / "run/rill.json", "migrate", log.path],
-            env=os.environ | fault.environment()) as moving:
+            move_command(node, log), env=os.environ | fault.environment()) as moving:
         try:
             wait_until(lambda: fault.hits, START_SECONDS, "the third segment is written")
             drafts = list(fault.store.glob("segment-*.draft"))
@@ -129,6 +145,22 @@ def test_a_move_resumes_after_a_kill_within_a_segment(
     wait_until(lambda: not any(each.exists() for each in drafts), START_SECONDS,
                "the agent deletes the draft")
     finish_and_check(node, log)
+
+
+def test_a_move_waits_for_the_agent_rather_than_write_through_the_log(
+        sweeping: Node, log: chunks.Folder, fault: Fault, tmp_path: pathlib.Path) -> None:
+    output = tmp_path / "move.log"
+    with output.open("w") as said, \
+            subprocess.Popen(move_command(sweeping, log), stdout=said, stderr=said) as moving:
+        try:
+            wait_until(lambda: moving.poll() is not None or "waiting" in output.read_text(),
+                       START_SECONDS, "the move waits")
+            assert sweeping.request("GET", "/streams/order-0").status == 404
+        finally:
+            fault.disarm()
+    assert moving.returncode == 0, output.read_text()
+    assert "waiting until the store is no longer busy" in output.read_text()
+    finish_and_check(sweeping, log)
 
 
 def test_the_agent_indexes_the_correlation_ids_of_an_abandoned_move(

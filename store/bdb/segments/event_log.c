@@ -174,9 +174,7 @@ event_log_begin_segment(struct txn *tx)
 
 	assert(
 	    tx->writes == NULL && log->pending.n == 0 && log->loader == NULL);
-	if (e == ERR_OK)
-		log->loader = segment_loader_new(tx);
-	return e;
+	return e == ERR_OK ? segment_loader_new(&log->loader, tx) : e;
 }
 
 enum err

@@ -94,7 +94,7 @@ void event_log_forget(struct txn *);
 /*
  * Have the events of this try go to a closed segment of their own, if that is
  * possible: see segment_loader.h.  None may have been appended yet, and the
- * transaction is not replicated.
+ * transaction is not replicated.  ERR_BUSY as segment_loader_new().
  */
 enum err event_log_begin_segment(struct txn *);
 

@@ -71,25 +71,29 @@ segment_loader_exclude(struct env *env, enum err (*run)(struct env *))
 	return e;
 }
 
-struct segment_loader *
-segment_loader_new(struct txn *tx)
+/* It must not wait for the lock, whose holder may wait for this transaction. */
+enum err
+segment_loader_new(struct segment_loader **out, struct txn *tx)
 {
 	const int folder = open_folder(tx->env);
 	struct segment_loader *l;
 
 	assert(tx->kind != TXN_READ);
+	*out = NULL;
 	if (folder < 0)
-		return NULL;
+		return ERR_OK;
 	if (flock(folder, LOCK_SH | LOCK_NB) != 0) {
+		const bool is_excluded = errno == EWOULDBLOCK;
+
 		close(folder);
-		return NULL;
+		return is_excluded ? ERR_BUSY : ERR_OK;
 	}
-	l = xcalloc(1, sizeof(*l));
+	*out = l = xcalloc(1, sizeof(*l));
 	l->tx = tx;
 	l->folder = folder;
 	mutex_init(&l->mutex);
 	pthread_cond_init(&l->has_changed, NULL);
-	return l;
+	return ERR_OK;
 }
 
 static struct loaded_block *

@@ -20,8 +20,12 @@ struct block_record;
 struct segment_loader;
 struct stored_block;
 
-/* NULL: the data folder cannot be locked just now, so use the open segment. */
-struct segment_loader *segment_loader_new(struct txn *);
+/*
+ * It is set to NULL if the data folder cannot be locked at all: use the open
+ * segment then.  ERR_BUSY: segment_loader_exclude() is running; abort the
+ * transaction, and try again later.
+ */
+enum err segment_loader_new(struct segment_loader **, struct txn *);
 
 /* ERR_TAKEN: its position is not above all that the log has had. */
 enum err segment_loader_add(

@@ -91,8 +91,9 @@ bool import_batch_is_full(const struct import_batch *);
 /*
  * Write the events that the store does not have yet, up to the first line that
  * contradicts it: *fault is a sentence that says which, and how; NULL: none
- * does.  Returns the errors of txn.h, and ERR_BEHIND as
- * import_positions_begin().
+ * does.  Returns the errors of txn.h, ERR_BEHIND as import_positions_begin(),
+ * and ERR_BUSY as segment_loader_new().  After those two it can be called
+ * again.
  */
 enum err import_batch_write(struct import_batch *, struct store *,
     struct import_counts *, const char **fault);

@@ -105,7 +105,8 @@ import_write(struct store *st, struct import_batch *b,
 		return fail_writing(st, ERR_NOT_MASTER, why);
 	do
 		e = import_batch_write(b, st, &now, &fault);
-	while (e == ERR_BEHIND && may_wait(i++, "the indexes are complete"));
+	while ((e == ERR_BEHIND && may_wait(i++, "the indexes are complete")) ||
+	       (e == ERR_BUSY && may_wait(i++, "the store is no longer busy")));
 	if (e == ERR_OK)
 		role_raise_acked(role, now.end);
 	wakeup_bump_all(store_wakeup(st));

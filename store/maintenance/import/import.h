@@ -94,8 +94,9 @@ enum err import_run(struct import *);
 /*
  * The same for events that come otherwise.  Wait until the store is ready;
  * write a batch, wait until a quorum of nodes has it, and add to the counts.
- * Returns the errors of txn.h, ERR_NOT_MASTER, and ERR_INVALID if a line
- * contradicts the store; then why is a sentence for the user.
+ * A write waits while the indexes are behind or the store is busy.  Returns the
+ * errors of txn.h, ERR_NOT_MASTER, and ERR_INVALID if a line contradicts the
+ * store; then why is a sentence for the user.
  */
 enum err import_begin(struct store *, char why[IMPORT_WHY_SIZE]);
 enum err import_write(struct store *, struct import_batch *,
