@@ -79,10 +79,19 @@ has_failed() {
     ((${#failed[@]} > 0))
 }
 
+# What pytest found wrong.  It comes last too, since a viewer may show only the end of a long log.
+print_failed_assertions() {
+    local step
+    for step in "${failed[@]}"; do
+        sed -n '/^not ok \|^# E  /p' "$work/logs/$step"
+    done | cut -c1-300 | sed -n 1,20p
+}
+
 print_results() {
     printf '%-21s %9s %9s\n' '' processor elapsed
     printf '%s\n' "${results[@]}"
     if has_failed; then
+        print_failed_assertions
         echo "FAILED after $SECONDS s: ${failed[*]}. The builds and their logs are in $work."
     else
         echo "These steps passed in $SECONDS s."

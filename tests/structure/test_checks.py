@@ -92,15 +92,25 @@ def test_what_a_test_has_provoked_from_a_sanitizer_is_no_fault(
     assert reports.take() == [text] * is_fault
 
 
-def test_a_step_fails_at_its_first_failed_command_and_the_others_still_run(tmp_path: pathlib.Path) -> None:
-    (tmp_path / "logs").mkdir()
-    script = """set -euo pipefail; work=$PWD; . "$0"
-        step_bad() { false | cat; touch went-on; }
-        step_good() { touch ran; }
+def run_steps(folder: pathlib.Path, bad: str) -> subprocess.CompletedProcess:
+    """As .ci/run does: a step with these commands, and then one that passes."""
+    (folder / "logs").mkdir()
+    script = f"""set -euo pipefail; work=$PWD; . "$0"
+        step_bad() {{ {bad}; }}
+        step_good() {{ touch ran; }}
         run_steps 1 bad good
         print_results
         ! has_failed"""
-    done = subprocess.run(["bash", "-c", script, source.TOP / ".ci/queue.sh"], cwd=tmp_path,
+    return subprocess.run(["bash", "-c", script, source.TOP / ".ci/queue.sh"], cwd=folder,
                           capture_output=True, text=True, timeout=60, check=False)
+
+
+def test_a_step_fails_at_its_first_failed_command_and_the_others_still_run(tmp_path: pathlib.Path) -> None:
+    done = run_steps(tmp_path, "false | cat; touch went-on")
     assert done.returncode == 1 and " s: bad. " in done.stdout.splitlines()[-1]
     assert sorted(path.name for path in tmp_path.iterdir()) == ["logs", "ran"]
+
+
+def test_a_failed_run_ends_with_the_failed_assertions(tmp_path: pathlib.Path) -> None:
+    done = run_steps(tmp_path, r"printf '%s\n' 'not ok 1 - sum' '# E   assert 1 == 2' 'ok 2 - other'; false")
+    assert done.stdout.splitlines()[-3:-1] == ["not ok 1 - sum", "# E   assert 1 == 2"]
