@@ -325,7 +325,9 @@ run_conformance() { # URL [WHERE]; one selection of .ci/conformance a line
         heading "conformance $line$where"
         # Split as a shell would: --only "append one event".
         eval "set -- $line"
-        python3 "$shared/conformance/run.py" --base "$url" "$@" || status=1
+        # Some cases must send their next request within a group's timeout of a second, and the
+        # runner needs a fifth of that for each reply.  So it must not queue behind the other steps.
+        nice -n -15 python3 "$shared/conformance/run.py" --base "$url" "$@" || status=1
     done <.ci/conformance
     return "$status"
 }
