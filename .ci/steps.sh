@@ -46,8 +46,10 @@ configure_in() { # FOLDER OPTION...
 }
 
 # Without the line that each file and each test gets, when all goes well.
+# While the machine is overloaded it runs one job at a time.  Three steps at full width leave a
+# thread a tenth of a processor, and some tests need seconds of processor time before a deadline.
 make_quietly() { # ARGUMENT...
-    make --silent -j"$jobs" "$@" 2>&1 |
+    make --silent -j"$jobs" --load-average=$((3 * jobs)) "$@" 2>&1 |
         sed -uE '/^(PASS|SKIP): |^  (AR|CC|CCLD|GEN) |^ (\( cd| ?\/usr\/bin)|^checking |resetting jobserver/d'
 }
 
