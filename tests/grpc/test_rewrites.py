@@ -18,15 +18,20 @@ from test_repeats import by_append, by_batch, by_http, by_session, id_of, stored
 WAYS = [by_append, by_batch, by_session, by_http]
 
 
+def append_filler(node: Node, count: int) -> None:
+    """By HTTP: Python takes a third of a millisecond to send an event by gRPC."""
+    batch = [http.event() for _ in range(5000)]
+    for _ in range(count // len(batch)):
+        http.write(node, new_name(), batch)
+
+
 @pytest.fixture(scope="module")
 def client(node: Node) -> Iterator[Client]:
     """Each way has a stream of its name, which 100,000 events have followed."""
     with Client(f"{node.host}:{node.port}") as connected:
         for way in WAYS:
             connected.append(way.__name__, *(event(kind="old", event_id=id_of(each)) for each in "ab"))
-        filler = [event() for _ in range(5000)]
-        for _ in range(20):
-            connected.append(new_name(), *filler)
+        append_filler(node, 100_000)
         yield connected
 
 
@@ -45,11 +50,9 @@ def test_a_move_leads_an_id_past_what_its_category_hides(
     http.await_accounts(old)
     http.await_accounts(new)
     http.write(old, "$settings", [http.event({"$categoryRetention": {"order": {"$maxCount": 1}}})], http.ADMIN)
+    append_filler(old, 70_000)  # $settings counts from the move's next batch on
     with Client(f"{old.host}:{old.port}") as source:
-        filler = [event() for _ in range(5000)]
-        for _ in range(14):  # $settings counts from the move's next batch on
-            source.append(new_name(), *filler)
-        source.append("order-1", *filler[:50], event(event_id=id_of("a")), event())
+        source.append("order-1", *(event() for _ in range(50)), event(event_id=id_of("a")), event())
         source.append("order-1", event(event_id=id_of("a")), version=51)
     (tmp_path / "login").write_text("changeit")
     status, said = rillctl(new.data / "run/rill.json", "migrate", old.base,
